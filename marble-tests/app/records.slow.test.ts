@@ -172,11 +172,48 @@ it.each<[string, Schema, object, (row: Row) => object, object]>([
   expect(await after(schema, record, (rows, row) => rows.set('k', change(row)))).toEqual(expected);
 });
 
-it('fails if the schema moves items that have unknown fields', async () => {
-  const found = await after(z.object({ items: Sorted }), { items: [a] }, (rows, { items }) =>
-    rows.set('k', { items: [c, ...items] }),
-  );
-  expect(found).toMatch("can't keep the unknown field items[].by");
+describe('the items of a list with unknown fields', () => {
+  type Item = Row['items'][number];
+  const Item = z.object({ text: z.string().trim(), id: z.number().default(0) });
+  const withList = (change: (items: z.infer<typeof Item>[]) => unknown[]) =>
+    z.object({ items: z.array(Item).transform(change) });
+  const byText = (items: Item[]) => items.sort((x, y) => x.text.localeCompare(y.text));
+  const unique = (items: Item[]) => [...new Map(items.map((item) => [item.text, item])).values()];
+  const next = (items: z.infer<typeof Item>[]) =>
+    items.map((item) => ({ ...item, id: item.id + 1 }));
+  /** `m:ann` is the text m with the unknown field `by`, and `m1` has the id 1. */
+  const itemsOf = (text: string): Item[] =>
+    text.split(',').map((word) => {
+      const [, own = '', id, by] = /^([ a-z]+)(\d)?(?::(.*))?$/.exec(word) ?? [];
+      return { text: own, id: Number(id ?? 0), ...(by && { by }) };
+    });
+  const write = (change: Parameters<typeof withList>[0], before: string, given: Item[]) =>
+    after(withList(change), { items: itemsOf(before) }, (rows) => rows.set('k', { items: given }));
+
+  it.each([
+    ['sorts', byText, 'm:ann,p:bob', 'm:ann,p:bob,l', 'l,m:ann,p:bob'],
+    ['sorts and trims a new one', byText, 'm:ann', 'm:ann, l', 'l,m:ann'],
+    ['trims two new ones', byText, 'a:ann', 'a:ann, b, c', 'a:ann,b,c'],
+    ['sorts equal ones', byText, 'm:ann,m:bob', 'm:ann,m:bob,l', 'l,m:ann,m:bob'],
+    ['drops one', (items: Item[]) => items.slice(-2), 'a:ann,b:bob', 'a:ann,b:bob,c', 'b:bob,c'],
+    ['merges others', unique, 'a:ann,b', 'b,a:ann,b', 'b,a:ann'],
+  ])('keep their own if the schema %s', async (_, change, before, given, expected) => {
+    expect(await write(change, before, itemsOf(given))).toEqual({ items: itemsOf(expected) });
+  });
+
+  it.each([
+    ['changes and moves one', byText, 'm:ann,p', itemsOf('p, a:ann')],
+    ['keeps one of two that look equal', unique, 'a:ann', itemsOf('a:ann,a')],
+    ['turns one into another', next, 'a1,a2:ann', itemsOf('a1,a2:ann')],
+    [
+      'fills in what tells two apart',
+      (items: Item[]) => items.reverse(),
+      'a:ann',
+      [{ text: 'a', by: 'ann' }, ...itemsOf('b,a5,c')],
+    ],
+  ])('fail the write if the schema %s', async (_, change, before, given) => {
+    expect(await write(change, before, given)).toMatch("can't keep the unknown field items[].by");
+  });
 });
 
 it('removes unknown fields by a migration', async () => {

@@ -14,7 +14,8 @@ import { toKey } from '../../store/index.js';
 import type { Schema } from '../schema.js';
 import { parse } from '../schema.js';
 import { plainValues } from '../users.js';
-import { countPaths, fieldOf, hasFields, nestedFields } from './rows.js';
+import { sourcesOf } from './moved-items.js';
+import { copyOf, countPaths, fieldOf, hasFields, isSameRow, nestedFields } from './rows.js';
 import { withoutUndeclared } from './strict-schemas.js';
 
 export class InvalidRecord extends TypeError {}
@@ -23,6 +24,8 @@ export class InvalidRecord extends TypeError {}
 export class UnknownFields {
   /** The unknown fields of stored records, with their values. */
   private readonly stored = new Set<string | null>();
+  /** The whole record that `restore` works on. */
+  private output: unknown;
 
   /** `nextStored`: takes a record that may be the source of a field. Undefined: none is left. */
   constructor(
@@ -44,13 +47,18 @@ export class UnknownFields {
   }
 
   /** Adds the stored unknown fields of `given` to the output that the schema has made of it. */
-  restore(given: unknown, output: unknown, path = ''): unknown {
+  restore(given: unknown, output: unknown): unknown {
+    this.output = output;
+    return this.restorePart(given, output, '');
+  }
+
+  private restorePart(given: unknown, output: unknown, path: string): unknown {
     if (!mayHaveMore(given, output)) return output;
     if (Array.isArray(given) && Array.isArray(output)) return this.restoreList(given, output, path);
     if (!hasFields(given) || !hasFields(output)) return output;
     const known = Object.entries(output).map(([field, part]) => [
       field,
-      this.restore(fieldOf(given, field), part, path === '' ? field : `${path}.${field}`),
+      this.restorePart(fieldOf(given, field), part, path === '' ? field : `${path}.${field}`),
     ]);
     const unknown = Object.entries(given).filter(
       ([field, part]) => !Object.hasOwn(output, field) && this.isStored(field, part),
@@ -60,30 +68,52 @@ export class UnknownFields {
 
   /**
    * Restores items by their positions. A schema that moves items changes the length or at least two
-   * positions, and then the write fails if it would lose an unknown field.
+   * positions, and then an item gets the unknown fields of the given item that equals it. The write
+   * fails if that does not show where such a field belongs.
    */
   private restoreList(given: unknown[], output: unknown[], path: string): unknown[] {
+    const restoreFrom = (sources: readonly unknown[]): unknown[] =>
+      output.map((item, at) => this.restorePart(sources[at], item, `${path}[]`));
     const hasAllItems = given.length === output.length;
     if (hasAllItems && given.filter((item, at) => this.isChanged(item, output[at])).length < 2) {
-      return output.map((item, at) => this.restore(given[at], item, `${path}[]`));
+      return restoreFrom(given);
     }
     if (!output.some(isContainer)) return output;
     const [before, after] = [countPaths(given), countPaths(output)];
-    for (const [below, field, value] of nestedFields(given)) {
-      const isStripped = hasAllItems ? before.get(below) !== after.get(below) : !after.has(below);
-      if (!isStripped || !this.isStored(field, value)) continue;
-      throw this.toError(
-        `the schema moves or changes the items of a list, so it can't keep the unknown field ` +
-          `${path}${below}. Declare the field, leave it out, or change the list before the write`,
-      );
+    const unknownIn = (items: unknown[]): string | undefined =>
+      [...nestedFields(items)].find(([below, field, value]) => {
+        const isStripped = hasAllItems ? before.get(below) !== after.get(below) : !after.has(below);
+        return isStripped && this.isStored(field, value);
+      })?.[0];
+    const unknown = unknownIn(given);
+    if (unknown === undefined) return output;
+    const places = sourcesOf(given, output, (item, made) => !this.isChanged(item, made));
+    // A changed item may be one that has an unknown field, or may have become equal to one.
+    const isSure = (found: readonly number[]): boolean =>
+      !found.includes(-1) ||
+      (unknownIn(given.filter((_, at) => !found.includes(at))) === undefined && this.isSettled());
+    if (places !== null && isSure(places)) return restoreFrom(places.map((at) => given[at]));
+    throw this.toError(
+      `the schema changes or merges the items of a list, so it can't keep the unknown field ` +
+        `${path}${unknown}. Declare the field, leave it out, or change the list before the write`,
+    );
+  }
+
+  /** Whether the schema leaves its own output as it is, and so also the items that were stored. */
+  private isSettled(): boolean {
+    try {
+      return isSameRow(knownPartOf(this.schema, copyOf(this.output)), this.output);
+    } catch {
+      return false;
     }
-    return output;
   }
 
   /** Whether the schema has done more than add fields, and strip stored unknown ones. */
   private isChanged(given: unknown, output: unknown): boolean {
-    if (given === output || given === undefined) return false;
-    if (!isContainer(given) || !isContainer(output)) return textOf(given) !== textOf(output);
+    if (given === output || given === undefined || Object.is(given, output)) return false;
+    if (!isContainer(given) || !isContainer(output)) {
+      return typeof given !== 'object' || textOf(given) !== textOf(output);
+    }
     return Object.entries(given).some(([field, part]) =>
       Object.hasOwn(output, field)
         ? this.isChanged(part, fieldOf(output, field))
