@@ -34,7 +34,10 @@ export function strictJson(value: unknown, name: string, warn?: Warn): string | 
   return JSON.stringify(isPlain(value, maxDepth) ? value : plainCopy(value, name, false, warn));
 }
 
-/** Like `strictJson`, for the frame of a page. Of an instance, it writes the data fields. */
+/**
+ * Like `strictJson`, for the frame of a page. Of an instance, it writes the data fields. It refuses
+ * NaN, Infinity and an invalid date, because a schema may accept the null that JSON makes of them.
+ */
 export function frameJson(frame: object, warn: Warn): string {
   return JSON.stringify(
     isPlain(frame, maxDepth) ? frame : plainCopy(frame, 'the input', true, warn),
@@ -108,11 +111,11 @@ function hasToJson(value: unknown): value is { toJSON(key: string): unknown } {
 
 /** What JSON makes of a value whose type it lacks, with advice. Null for all other values. */
 function changeOf(value: unknown, isInput: boolean): { from: string; to: string } | null {
-  const to = 'null: send null or a valid value';
   if (isPlain(value, 0)) return null;
-  if (typeof value === 'number') return { from: String(value), to };
-  if (tagOf(value) === 'Date' && Number.isNaN(Number(value)))
-    return { from: 'an invalid date', to };
+  const invalid = invalidValueOf(value);
+  if (invalid !== null) {
+    return isInput ? null : { from: invalid, to: 'null: send null or a valid value' };
+  }
   if (isInput && (typeof value === 'symbol' || typeof value === 'function')) {
     return { from: `a ${typeof value}`, to: 'undefined, or as null in a list: leave it out' };
   }
@@ -120,8 +123,16 @@ function changeOf(value: unknown, isInput: boolean): { from: string; to: string 
   return isTypedArray ? { from: 'binary data', to: 'an object: send base64 or a list' } : null;
 }
 
+/** Names a number or a date that JSON writes as null. */
+function invalidValueOf(value: unknown): string | null {
+  if (typeof value === 'number') return Number.isFinite(value) ? null : String(value);
+  return tagOf(value) === 'Date' && Number.isNaN(Number(value)) ? 'an invalid date' : null;
+}
+
 function faultOf(value: unknown, isInput: boolean): string | null {
   if (isPlain(value, 0) || Array.isArray(value)) return null;
+  const invalid = invalidValueOf(value);
+  if (invalid !== null) return `${invalid}. Send a valid value, or null`;
   if (typeof value !== 'object') return `a ${typeof value}. Convert it, or leave it out`;
   const [tag, object] = [tagOf(value), value as object];
   if (tag === 'Object' && (isInput || !isInstance(object))) return null;

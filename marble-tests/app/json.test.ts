@@ -52,21 +52,29 @@ it.each([[[1]], [{ constructor: 1 }], [new Date(0)], [null]])(
   },
 );
 
-const changed: [string, unknown][] = [
+const invalid: [string, unknown][] = [
   ['NaN', NaN],
   ['-Infinity', -Infinity],
   ['NaN', { toJSON: () => NaN }],
   ['an invalid date', new Date(NaN)],
+];
+
+const binary: [string, unknown][] = [
   ['binary data', Uint8Array.of(7)],
   ['binary data', Buffer.from('a')],
 ];
 
-it.each(changed)('writes %s as JSON.stringify does, with one warning', (kind, value) => {
-  const warn = vi.fn();
-  const result = { rows: [0, value, value] };
-  expect(strictJson(result, 'the result', warn)).toBe(JSON.stringify(result));
-  expect(warn.mock.calls).toEqual([[expect.stringContaining(`the result has ${kind} at rows.1,`)]]);
-});
+it.each([...invalid, ...binary])(
+  'writes %s as JSON.stringify does, with one warning',
+  (kind, value) => {
+    const warn = vi.fn();
+    const result = { rows: [0, value, value] };
+    expect(strictJson(result, 'the result', warn)).toBe(JSON.stringify(result));
+    expect(warn.mock.calls).toEqual([
+      [expect.stringContaining(`the result has ${kind} at rows.1,`)],
+    ]);
+  },
+);
 
 it('writes NaN in the data of a Refused as null, with a warning', () => {
   const warn = vi.fn();
@@ -145,13 +153,14 @@ it('keeps a query alive, whatever other users store', async () => {
 it("refuses a page's input whose content JSON would lose, with its path", async () => {
   const cluster = new SteppedCluster(board);
   const page = cluster.connect('ann');
-  for (const [kind, value] of lossy) {
+  for (const [kind, value] of [...lossy, ...invalid]) {
     for (const ask of [
       page.command.post,
       (input: unknown) => firstValueFrom(page.query.echo(input)),
     ]) {
       const asked = cluster.settle<unknown>(ask([value]));
       await expect(asked).rejects.toMatchObject({ code: 'rxraft/invalid', outcome: 'notApplied' });
+      await expect(asked).rejects.toMatchObject({ issues: [{ path: [0] }] });
       await expect(asked).rejects.toThrow(`the input is not JSON: input.0 is ${kind}.`);
     }
   }
@@ -162,7 +171,7 @@ it("sends a page's input as JSON changes it, and warns once for each procedure",
   onTestFinished(() => warn.mockRestore());
   const cluster = new SteppedCluster(board);
   const page = cluster.connect('ann');
-  for (const [, value] of [...changed, ...withoutData]) {
+  for (const [, value] of [...binary, ...withoutData]) {
     const input = { value, list: [value] };
     const arrived: unknown = JSON.parse(JSON.stringify(input));
     await cluster.settle(page.command.post(input));
@@ -170,8 +179,8 @@ it("sends a page's input as JSON changes it, and warns once for each procedure",
     expect(await cluster.settle(firstValueFrom(page.query.echo(input)))).toEqual(arrived);
   }
   expect(warn.mock.calls).toEqual([
-    [expect.stringContaining('post: the input has NaN at input.value,')],
-    [expect.stringContaining('echo: the input has NaN at input.value,')],
+    [expect.stringContaining('post: the input has binary data at input.value,')],
+    [expect.stringContaining('echo: the input has binary data at input.value,')],
   ]);
 });
 
