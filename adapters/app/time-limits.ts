@@ -47,8 +47,6 @@ export const nodeTimes = {
 };
 
 export const commandTimes = {
-  /** The wait in queues without `timeoutMs`. It outlasts a large burst, but not a proxy's 60 s. */
-  queueMs: 30 * second,
   /** The leader returns a batch that has waited this long, because only its node has deadlines. */
   leaderQueueMs: 500,
   /** One timer checks the deadlines of all waiting commands this often. */

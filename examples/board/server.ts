@@ -31,7 +31,7 @@ const url = `http://127.0.0.1:${port}`;
 const login = defineLogin({ emailAndPassword: { enabled: true } });
 // Tables on disk need Node 22.13.
 const onDisk = isBuiltin('node:sqlite');
-const node = startApp(login.addTo(model), { id, nodes, folder, onDisk });
+const node = startApp(login.addTo(model), { id, nodes, folder, onDisk, timeoutMs: 10_000 });
 // It reads its secret from BETTER_AUTH_SECRET.
 const auth = betterAuth({ ...login.options, baseURL: url, database: login.database(node) });
 const authenticate = login.authenticate(auth);

@@ -113,8 +113,8 @@ it('limits the wait of the commands of a task', async () => {
   expect((await summary(100)).done).toBeLessThan(30);
 });
 
-it.each([undefined, 0])('runs a burst of 12 seconds with a timeoutMs of %s', async (timeoutMs) => {
-  const { node, track, summary } = await started(8, {
+it.each([undefined, 0])('runs a burst of a minute with a timeoutMs of %s', async (timeoutMs) => {
+  const { node, track, summary } = await started(40, {
     ids: ['b'],
     ...(timeoutMs === 0 && { timeoutMs }),
   });

@@ -24,7 +24,7 @@ import type { BatchSlots } from './batch-slots.js';
 export interface StreamHost {
   readonly scheduler: SchedulerLike;
   readonly timeoutMs: number;
-  /** How long a command may wait in all queues, unless its frame says so. */
+  /** How long a command may wait in all queues, unless its frame says so. May be Infinity. */
   readonly queueMs: number;
   readonly lanes: Lanes;
   readonly slots: BatchSlots;
@@ -266,9 +266,8 @@ export class CommandStream {
       this.answer(entry, outcome);
     });
     // A held command ends a little early, so that those behind it still have time.
-    const reserveMs =
-      this.entries.length > 0 ? Math.max(queueMs / 10, 2 * commandTimes.retryMs) : 0;
-    const holdMs = Math.min(timeoutMs, queueMs - reserveMs);
+    const earlyMs = Math.min(0.9 * queueMs, queueMs - 2 * commandTimes.retryMs);
+    const holdMs = Math.min(timeoutMs, this.entries.length > 0 ? earlyMs : queueMs);
     this.entries.unshift(...open.keys());
     let delayMs = open.size > 0 ? commandTimes.retryMs : 0;
     for (const [entry, answer] of open) {

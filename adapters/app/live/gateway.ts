@@ -56,7 +56,7 @@ export class Gateway implements StreamHost {
     this.scheduler = node.upkeep;
     this.timeoutMs = node.timeoutMs;
     // With 0, a program only declines to wait for a leader.
-    this.queueMs = node.options.timeoutMs ? node.timeoutMs : commandTimes.queueMs;
+    this.queueMs = node.options.timeoutMs ? node.timeoutMs : Infinity;
     this.slots = new BatchSlots(this.scheduler);
     const { leader$, phase$ } = node.tracker;
     merge(leader$.pipe(distinctUntilChanged()), phase$).subscribe(() => {
