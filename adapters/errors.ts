@@ -242,3 +242,12 @@ export class ConnectionLost extends Error {
     super(`${address}: ${cause}`);
   }
 }
+
+/** The warning for an Observable whose arguments have changed between its call and a subscription. */
+export function changedArguments(name: string): string {
+  return (
+    `an argument of ${name} has changed since the call, and this subscription uses its earlier ` +
+    `value. To use the current value, write defer(() => ${name}(…)). To keep the earlier one, ` +
+    'pass a copy'
+  );
+}

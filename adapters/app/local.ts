@@ -1,5 +1,5 @@
 /** An app as the program of its node uses it. */
-import { first, Observable, throwError } from 'rxjs';
+import { defer, first, Observable } from 'rxjs';
 import { observablePromise } from '../clock/virtual-time.js';
 import type { Machine, NodeHandle, StartedNode } from '../replica/index.js';
 import { handleOf, validateRequestId } from '../replica/index.js';
@@ -187,13 +187,12 @@ export function localCalls(
   return {
     command: (name, input) => observablePromise(ask('command', name, used(name, input)), scheduler),
     query: (name, input, page, options) => {
-      try {
-        // The caller may change the input before a subscription, or between two.
-        const copy = plainValues.decode(encodeInput(used(name, input)));
-        return ask('subscribe', name, copy, page, options?.recovers);
-      } catch (error) {
-        return throwError(() => error);
-      }
+      // The caller may change the input before a subscription, or between two.
+      const bytesOf = sessions.runtime.atTheCall(name, () => encodeInput(used(name, input)));
+      return defer(() =>
+        ask('subscribe', name, plainValues.decode(bytesOf()), page, options?.recovers),
+      );
     },
+    procedures: sessions.runtime.app.procedures,
   };
 }

@@ -1,5 +1,7 @@
 /** What the parts of an app share on one node. */
 import { Subject } from 'rxjs';
+import type { AtTheCall } from '../replica/index.js';
+import { atTheCall } from '../replica/index.js';
 import type { OpenPageFile } from '../store/index.js';
 import { AppState } from './data/app-state.js';
 import type { App } from './define.js';
@@ -41,6 +43,8 @@ export interface Runtime {
   readonly warn: (text: string) => void;
   /** Warns of each subject only once. The app's definition must limit the subjects. */
   readonly warnOnce: (subject: string, text: string) => void;
+  /** For the inputs of the server's queries. */
+  readonly atTheCall: AtTheCall;
   readonly runLimit: RunLimit;
   /** Warns of a slow run, once a minute for each name. `name`: such as `command hold`. */
   readonly timed: (name: string, ms: number) => void;
@@ -106,6 +110,7 @@ export function runtimeOf(app: App, options: RuntimeOptions, settings: RuntimeSe
     report,
     warn,
     warnOnce,
+    atTheCall: atTheCall(warn),
     runLimit,
     timed,
     slowQuery$,

@@ -6,7 +6,7 @@ import type { Receiver } from '../clock/virtual-time.js';
 import { converting, observablePromise, promiseOf } from '../clock/virtual-time.js';
 import { textCodec } from '../codec/values.js';
 import { errorMessage, LeaseEnded, NotApplied, OutcomeUnknown } from '../errors.js';
-import { builtNow } from '../replica/cluster-client.js';
+import { atTheCall } from '../replica/requests/at-the-call.js';
 import type {
   Condition,
   KeyChange,
@@ -38,9 +38,16 @@ export interface Transport {
   readonly close: () => unknown;
 }
 
+/** A request that is not built yet. */
+interface Write<T> {
+  readonly send: () => T;
+  /** Builds it now. Each call of the returned function sends it. */
+  readonly keep: (name: string) => () => T;
+}
+
 type Prepared<Method extends (...given: never[]) => unknown> = (
   ...given: Parameters<Method>
-) => () => ReturnType<Method>;
+) => Write<ReturnType<Method>>;
 
 /** No method is an async function, so that all of them work in marble diagrams. */
 export function storeMethods<Key, Value>(
@@ -92,14 +99,17 @@ export function storeMethods<Key, Value>(
         converting(receiver, (answer) => convert(answer, request)),
       );
     }, scheduler);
-  /** Builds a write now. Each call of the returned function sends it. */
+  const kept = atTheCall(warn);
   const prepare = <Asked extends Request, T>(
     build: () => Asked,
     convert: (answer: StoreAnswer, request: Asked) => T,
-  ): (() => Promise<T>) => {
-    const built = builtNow(build);
-    return () => ask(built, convert);
-  };
+  ): Write<Promise<T>> => ({
+    send: () => ask(build, convert),
+    keep: (name) => {
+      const built = kept(name, build);
+      return () => ask(built, convert);
+    },
+  });
   const run = <T>(
     build: () => Operation,
     convert: (result: OperationResult, revision: number) => T,
@@ -183,11 +193,19 @@ export function storeMethods<Key, Value>(
       () => range,
     );
   const deleteRange$: Store['deleteRange$'] = (range, extra?: object) => {
-    const step = builtNow<Operation>(() => ({
+    const step = kept<Operation>('deleteRange$', () => ({
       type: 'deleteSome',
       range: typed.rangeToDelete(alone('deleteRange', range, extra)),
     }));
-    return inSteps(() => run(step, (result) => result));
+    return defer(() => {
+      const operation = step();
+      return inSteps(() =>
+        run(
+          () => operation,
+          (result) => result,
+        ),
+      );
+    });
   };
   const transaction: Prepared<Store['transaction']> = (request, extra?: object) =>
     prepare(
@@ -209,20 +227,21 @@ export function storeMethods<Key, Value>(
     list,
     count,
     close,
-    put: (...given) => put(...given)(),
-    delete: (...given) => remove(...given)(),
-    compareAndSet: (...given) => compareAndSet(...given)(),
-    transaction: (...given) => transaction(...given)() as Promise<never>,
+    put: (...given) => put(...given).send(),
+    delete: (...given) => remove(...given).send(),
+    compareAndSet: (...given) => compareAndSet(...given).send(),
+    transaction: (...given) => transaction(...given).send() as Promise<never>,
     deleteRange: (...given) => observablePromise(deleteRange$(...given), scheduler),
     deleteRange$,
-    put$: (...given) => defer(put(...given)),
+    put$: (...given) => defer(put(...given).keep('put$')),
     get$: (...given) => defer(() => get(...given)),
-    delete$: (...given) => defer(remove(...given)),
-    compareAndSet$: (...given) => defer(compareAndSet(...given)),
+    delete$: (...given) => defer(remove(...given).keep('delete$')),
+    compareAndSet$: (...given) => defer(compareAndSet(...given).keep('compareAndSet$')),
     getEntry$: (...given) => defer(() => getEntry(...given)),
     list$: (...given) => defer(() => list(...given)),
     count$: (...given) => defer(() => count(...given)),
-    transaction$: (...given) => defer(transaction(...given)) as Observable<never>,
+    transaction$: (...given) =>
+      defer(transaction(...given).keep('transaction$')) as Observable<never>,
     lease$: (options) =>
       defer(() => {
         const ttlMs = ttlOf(optionsOf(options, 'lease$', ofLease).ttlMs);

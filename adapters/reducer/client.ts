@@ -5,7 +5,8 @@ import { NotApplied, OutcomeUnknown } from '../errors.js';
 import type { RpcClientOptions } from '../rpc/client.js';
 import { webDialer } from '../rpc/connection.js';
 import { failureError, isFailure } from '../rpc/protocol.js';
-import { builtNow, ClusterClient, encoded } from '../replica/cluster-client.js';
+import { ClusterClient, encoded } from '../replica/cluster-client.js';
+import { atTheCall } from '../replica/requests/at-the-call.js';
 import { validateRequestId } from '../replica/requests/command-log.js';
 import type { ReplicaCodecs } from './codecs.js';
 import { codecsOf } from './codecs.js';
@@ -38,7 +39,7 @@ export interface Client<Command, Result> {
    * and the command is applied once.
    */
   readonly dispatch: (command: Command, options?: DispatchOptions) => Promise<Result>;
-  /** The same as an observable: sends the command once per subscription. */
+  /** The same as an observable: each subscription sends the command as it was at the call. */
   readonly dispatch$: (command: Command, options?: DispatchOptions) => Observable<Result>;
   /** Ends all pending requests. An open client keeps a Node process alive. */
   readonly close: () => void;
@@ -57,8 +58,11 @@ export function client<Command, Result>(
 ): Client<Command, Result> {
   const { commands, results } = codecsOf(options.codecs);
   const rpc = new ClusterClient(urls, { ...options, dialer: webDialer(urls, options) });
-  const encode = (command: Command): (() => Uint8Array) =>
-    builtNow(() => encoded(commands, command, 'command'));
+  const encode =
+    (command: Command): (() => Uint8Array) =>
+    () =>
+      encoded(commands, command, 'command');
+  const kept = atTheCall();
   const send = async (bytesOf: () => Uint8Array, how: DispatchOptions = {}): Promise<Result> => {
     const { requestId } = how;
     const fault = requestId === undefined ? null : validateRequestId(requestId);
@@ -75,7 +79,7 @@ export function client<Command, Result>(
   return {
     dispatch: (command, how) => send(encode(command), how),
     dispatch$: (command, how) => {
-      const bytesOf = encode(command);
+      const bytesOf = kept('dispatch$', encode(command));
       return defer(() => send(bytesOf, how));
     },
     close: () => void rpc.close(),

@@ -2,7 +2,8 @@
 import { BehaviorSubject, defer, filter, map, merge } from 'rxjs';
 import { converting, promiseOf } from '../clock/virtual-time.js';
 import { NotApplied } from '../errors.js';
-import { builtNow, encoded } from '../replica/cluster-client.js';
+import { encoded } from '../replica/cluster-client.js';
+import { atTheCall } from '../replica/requests/at-the-call.js';
 import type { StartedNode } from '../replica/replica-node.js';
 import type { ReducerMachine } from './machine.js';
 import { validateRequestId } from '../replica/requests/command-log.js';
@@ -45,8 +46,11 @@ export function replicaOn<State, Command, Result>(
     map(() => machine.state),
   );
   const { scheduler, client } = node;
-  const encode = (command: Command): (() => Uint8Array) =>
-    builtNow(() => encoded(codecs.commands, command, 'command'));
+  const encode =
+    (command: Command): (() => Uint8Array) =>
+    () =>
+      encoded(codecs.commands, command, 'command');
+  const kept = atTheCall((text) => machine.warn(text));
   const send = (bytesOf: () => Uint8Array, how: DispatchOptions = {}): Promise<Result> =>
     promiseOf((receiver) => {
       const { requestId = null } = how;
@@ -72,7 +76,7 @@ export function replicaOn<State, Command, Result>(
     select: selectFrom(state$, () => machine.state),
     dispatch: (command, how) => send(encode(command), how),
     dispatch$: (command, how) => {
-      const bytesOf = encode(command);
+      const bytesOf = kept('dispatch$', encode(command));
       return defer(() => send(bytesOf, how));
     },
     read: (selector, how = {}) =>

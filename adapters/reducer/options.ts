@@ -58,7 +58,8 @@ export interface Replica<State, Command, Result> extends NodeHandle {
   readonly dispatch: (command: Command, options?: DispatchOptions) => Promise<Result>;
   /**
    * The same as a stream: one command for each subscription. Unsubscribing does not undo it.
-   * Each subscription sends the command as it was at the call.
+   * Each subscription sends the command as it was at the call. If it has changed since, the node
+   * warns once: to send the current value, write `defer(() => dispatch$(form))`.
    *
    *     dispatch$        ---(r|)
    */

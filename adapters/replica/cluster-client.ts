@@ -133,21 +133,6 @@ function bytesOf(request: NodeRequest): number {
   return request.type === 'query' ? request.query.length : 0;
 }
 
-/**
- * Builds a request now, before the caller can change its parts. The returned function gives the
- * request, or throws what `build` has thrown.
- */
-export function builtNow<T>(build: () => T): () => T {
-  try {
-    const request = build();
-    return () => request;
-  } catch (error) {
-    return () => {
-      throw error;
-    };
-  }
-}
-
 /** Throws NotApplied. */
 export function encoded<T>(codec: Codec<T>, value: T, name: string): Uint8Array {
   try {

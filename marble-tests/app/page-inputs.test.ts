@@ -1,8 +1,8 @@
 /** What a page does with the inputs of its calls. */
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { connect, optimistic, paged, preload } from '../../adapters/app/client/connect.js';
-import { defineApp, table } from '../../adapters/app/index.js';
+import { defineApp, Refused, table } from '../../adapters/app/index.js';
 import { memoryInUse } from '../memory.js';
 import { seen } from './slow-link.js';
 import { SteppedCluster } from './stepped-cluster.js';
@@ -17,9 +17,15 @@ const words = app({
   all: query(({ db }) => db.words.range({}).keys()),
   find: query(Form, ({ db }, form) => db.words.range(form).keys()),
   list: query(Form, ({ db, page }, form) => db.words.range(form).page(page)),
+  need: query(z.string(), ({ db }, word) => {
+    if (db.words.get(word) === undefined) throw new Refused('missing');
+    return word;
+  }),
 });
 
-it('uses each input as it was at the call, before the page is connected', async () => {
+it('uses each input as it was at the call, and warns if it has changed since', async () => {
+  const warn = vi.spyOn(console, 'warn').mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
   const cluster = new SteppedCluster(words);
   const api = cluster.connect('ann');
   const form = { prefix: 'a' };
@@ -33,6 +39,21 @@ it('uses each input as it was at the call, before the page is connected', async 
   await cluster.pass(100);
   expect(values).toMatchObject([[['a']], [{ items: [['a', 1]] }]]);
   expect((await preloaded).input).toEqual({ prefix: 'a' });
+  seen(found$);
+  expect(String(warn.mock.calls).match(/(?<=argument of )\S+/g)).toEqual(['find', 'list']);
+});
+
+it('warns on the server, too, if the input of a query has changed since its call', async () => {
+  const onWarning = vi.spyOn(console, 'warn').mockReturnValue();
+  onTestFinished(() => onWarning.mockRestore());
+  const cluster = new SteppedCluster(words);
+  const form = { prefix: 'a' };
+  const found$ = cluster.node('a').as('ann').query.find(form);
+  seen(found$);
+  expect(onWarning).not.toHaveBeenCalled();
+  form.prefix = 'b';
+  seen(found$);
+  expect(onWarning.mock.calls).toEqual([[expect.stringContaining('argument of find has changed')]]);
 });
 
 it('repeats an optimistic update with the input of its call', async () => {
@@ -51,9 +72,8 @@ it('repeats an optimistic update with the input of its call', async () => {
 
 it.each([
   ['a', []],
-  [1, 'rxraft/invalid'],
   [1n, 'rxraft/invalid'],
-])('gives a template the same Observable for %o, also after an error', async (prefix, outcome) => {
+])('gives a template the same Observable for %o', async (prefix, outcome) => {
   const cluster = new SteppedCluster(words);
   const { find } = cluster.connect('ann').query;
   const first$ = find({ prefix } as never);
@@ -63,6 +83,28 @@ it.each([
   expect(find({ prefix: 'b' })).not.toBe(first$);
   expect(cluster.connect('bob').query.find({ prefix } as never)).not.toBe(first$);
   expect(find({ prefix } as never)).toBe(first$);
+});
+
+it('gives a new Observable after an error, but lets no template loop', async () => {
+  const cluster = new SteppedCluster(words);
+  const api = cluster.connect('ann');
+  const shown: string[] = [];
+  let source$: unknown;
+  // Like the pipe `async`: it subscribes to another Observable, and renders after each event.
+  const render = (): void => {
+    const next$ = api.query.need('a');
+    if (next$ === source$) return;
+    source$ = next$;
+    const show = (text: string): void => void (shown.push(text), render());
+    next$.subscribe({ next: show, error: ({ code }: Refused) => show(code) });
+  };
+  render();
+  await cluster.pass(5000);
+  expect(shown).toEqual(['missing', 'missing']);
+  await cluster.settle(api.command.add({ prefix: 'a' }));
+  render();
+  await cluster.pass(5000);
+  expect(shown).toEqual(['missing', 'missing', 'a']);
 });
 
 it('releases the inputs of queries that the program no longer holds', async () => {

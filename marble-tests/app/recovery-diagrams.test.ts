@@ -3,8 +3,8 @@ import type { Observable } from 'rxjs';
 import { filter, map, mergeMap, Subject, switchMap, take } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { pageTargetOf } from '../../adapters/app/client/api.js';
 import { optimistic, paged, withRefusals } from '../../adapters/app/client/connect.js';
+import { openQuery } from '../../adapters/app/client/hooks/subscription.js';
 import type { ContextOf } from '../../adapters/app/index.js';
 import { defineApp, Refused, table } from '../../adapters/app/index.js';
 import type { AppClusterOptions } from '../../adapters/testing/index.js';
@@ -249,41 +249,40 @@ describe('a subscription with refusals', () => {
 
 describe('a further subscriber of a page that is offline', () => {
   it(
-    'gets the value of the page with its optimistic updates, unless it needs a fresh one',
+    'waits for a current value, but a hook gets that of the page, with its optimistic updates',
     timeline(1000, ({ act, run, see }) => {
       const { cluster, page } = start();
-      const { calls } = pageTargetOf(page.query.open, 'query', 'the test');
-      const fresh$ = calls.query('open', undefined, undefined, { isFresh: true });
       const become = optimistic(page.command.become, (view) =>
         view.update(page.query.open, undefined, () => 'o'),
       );
       run('-!--------^', cluster, 'b');
       act('---x-------', become);
       see('.--o------x', page.query.open());
-      see('----(^o)--x', page.query.open());
-      see('----^-----(x|)', fresh$.pipe(take(1)));
+      see('----(^o)--x', coded(openQuery(page.query.open, [])));
+      see('----^-----(x|)', page.query.open().pipe(take(1)));
     }),
   );
 
   it(
-    'gets the value as soon as the page notices the loss',
+    'as a hook, gets the value as soon as the page notices the loss',
     timeline(1000, ({ cut, see }) => {
       const { cluster, page } = start();
       cut('--b---', cluster);
       see('.-----', page.query.open());
-      see('---^.-', page.query.open());
+      see('---^.-', coded(openQuery(page.query.open, [])));
     }),
   );
 
   it(
-    'gets the last refusal only if that does not end it',
+    'gets the last refusal only as a hook',
     timeline(1000, ({ act, run, see }) => {
       const { cluster, page, tab } = start();
       const role$ = coded(withRefusals(page.query.guarded)());
       run('-!--------^', cluster, 'b');
       act('--x--------', tab.command.become);
       see('F---------x', role$);
-      see('----(^F)--x', role$);
+      see('----(^F)--x', coded(openQuery(page.query.guarded, [])));
+      see('----^-----x', role$);
       see('----^-----x', page.query.guarded());
     }),
   );

@@ -82,12 +82,13 @@ it('is pending until all commands have settled, and keeps an error until the nex
 describe('an input that changes often', () => {
   const echo = (input: number) => timer(20).pipe(map(() => input));
 
-  it('gets one warning if it is the time of the render', async () => {
+  it('gets an error and one warning if it is the time of the render', async () => {
     const warn = vi.spyOn(console, 'warn').mockReturnValue();
     onTestFinished(() => warn.mockRestore());
     useFakeTimers();
-    mount(() => useQuery(echo, Date.now()), 0);
+    const { last } = mount(() => useQuery(echo, Date.now()), 0);
     await pass(5000);
+    expect(last()).toMatchObject({ isLoading: false, error: { code: 'rxraft/invalid' } });
     expect(warn.mock.calls).toEqual([[expect.stringContaining('an equal input')]]);
   });
 
@@ -117,7 +118,7 @@ describe('an input that changes often', () => {
       });
     }
     await pass(1000);
-    expect(last().value).toBe(30);
+    expect(last()).toEqual({ value: 30, error: undefined, isLoading: false });
   });
 
   it('may change in a hidden Activity', () => {

@@ -68,3 +68,42 @@ it('a key-value store keeps a transaction and a range until they are subscribed'
   for (const write$ of writes) await outcomeOf(firstValueFrom<unknown>(write$));
   expect(await outcomeOf(store.get('key'))).toBe('hello');
 });
+
+it('a replica warns once if the command of a kept dispatch$ has changed', async () => {
+  const onWarning = vi.fn();
+  const reducer = (state: null, { theme }: { theme: string }) => ({ state, result: theme });
+  const node = new ReplicaCluster({ initialState: null, reducer, onWarning }).node('b');
+  const form = { theme: 'light' };
+  const save$ = node.dispatch$(form);
+  await outcomeOf(firstValueFrom(save$));
+  expect(onWarning).not.toHaveBeenCalled();
+  for (const theme of ['dark', 'blue']) {
+    form.theme = theme;
+    expect(await outcomeOf(firstValueFrom(save$))).toBe('light');
+  }
+  expect(onWarning.mock.calls).toEqual([[expect.stringContaining('defer(() => dispatch$(…))')]]);
+});
+
+it('a key-value store warns of each kind of kept write whose arguments have changed', async () => {
+  const onWarning = vi.fn();
+  const store = new KeyValueCluster({ onWarning }).node('a');
+  const [options, step, range] = [{ ttlMs: 9000 }, { put: 'key', value: 'a' }, { prefix: 'old' }];
+  const writes = [
+    store.put$('key', 'a', options),
+    store.compareAndSet$('key', 'a', 'a', options),
+    store.transaction$({ operations: [step] }),
+    store.deleteRange$(range),
+  ];
+  const sendAll = () =>
+    outcomeOf(Promise.all(writes.map((each$) => firstValueFrom<unknown>(each$))));
+  await sendAll();
+  expect(onWarning).not.toHaveBeenCalled();
+  [options.ttlMs, step.value, range.prefix] = [5000, 'b', 'other'];
+  await sendAll();
+  expect(String(onWarning.mock.calls).match(/(?<=argument of )\S+/g)).toEqual([
+    'put$',
+    'compareAndSet$',
+    'transaction$',
+    'deleteRange$',
+  ]);
+});

@@ -1,6 +1,6 @@
 /** Commands and queries as typed functions. */
 import type { Observable } from 'rxjs';
-import type { App, Kind, Procedure } from '../define.js';
+import type { App, Kind, Procedure, Procedures } from '../define.js';
 import type { AsJson } from '../schema.js';
 import type { PageRequest } from '../table.js';
 import { stableQuery } from './inputs.js';
@@ -37,8 +37,8 @@ export interface Api<A extends App, IsPublic extends boolean = true> {
 export interface QueryOptions {
   /** A `Refused` is emitted like a value, and the subscription stays open. */
   readonly recovers?: boolean | undefined;
-  /** A page that is offline waits for its node, instead of beginning with the value that it has. */
-  readonly isFresh?: boolean | undefined;
+  /** For hooks: a page that is offline begins with the value that it has, instead of waiting. */
+  readonly mayBeOld?: boolean | undefined;
 }
 
 export interface Calls {
@@ -50,10 +50,14 @@ export interface Calls {
     page?: PageRequest,
     options?: QueryOptions,
   ): Observable<unknown>;
+  /** On a node: those of its program. */
+  readonly procedures?: Procedures;
 }
 
 export interface PageCalls extends Calls {
   readonly screen: Screen;
+  /** The time of the page's scheduler. */
+  now(): number;
   /** For `screen.show`: the values of the node, which must not be changed, or `waiting`. */
   watch(
     name: string,
@@ -103,7 +107,7 @@ export function queryOf(
 ): (input: unknown) => Observable<unknown> {
   const query = (input: unknown): Observable<unknown> =>
     calls.query(name, input, undefined, options);
-  return 'screen' in calls ? stableQuery(calls, name, query) : query;
+  return 'screen' in calls ? stableQuery(calls as PageCalls, name, query) : query;
 }
 
 function functionOf(calls: Calls, kind: keyof Calls, name: string): (input: unknown) => unknown {

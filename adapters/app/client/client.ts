@@ -93,6 +93,10 @@ export class Client implements PageCalls, ConnectionEvents {
     );
   }
 
+  now(): number {
+    return this.settings.scheduler.now();
+  }
+
   close(): void {
     this.connection.close();
     this.end({ type: 'closed' }, new AppError(codes.unavailable, 'the client is closed'));

@@ -1,6 +1,7 @@
 /** The input of a call is what it was at the call, although the page uses it again later. */
 import type { Observable } from 'rxjs';
-import { throwError } from 'rxjs';
+import { defer, tap, throwError } from 'rxjs';
+import { changedArguments } from '../../errors.js';
 import { AppError } from '../errors.js';
 import { textOf } from './frame-text.js';
 
@@ -9,36 +10,83 @@ type Query = (input: unknown) => Observable<unknown>;
 /** For each client, the queries whose input has caused a warning. */
 const warned = new WeakMap<object, Set<string>>();
 
+function warnedOf(client: object): Set<string> {
+  const names = warned.get(client) ?? new Set<string>();
+  warned.set(client, names);
+  return names;
+}
+
 /** A copy as the node will get it, or the reason why it can't be sent. */
 export function sentInput(
   client: object,
   name: string,
   input: unknown,
 ): { input?: unknown } | AppError {
-  const names = warned.get(client) ?? new Set<string>();
-  warned.set(client, names);
-  const text = textOf({ id: 0, type: 'subscribe', name, input }, names);
+  const text = textOf({ id: 0, type: 'subscribe', name, input }, warnedOf(client));
   return text instanceof AppError ? text : (JSON.parse(text) as { input?: unknown });
 }
 
+/** For a subscription. `sent`: what `sentInput` has returned for this input at the call. */
+export function warnIfChanged(client: object, name: string, input: unknown, sent: object): void {
+  const [names, mark] = [warnedOf(client), `${name} has changed`];
+  if (names.has(mark) || JSON.stringify(sentInput(client, name, input)) === JSON.stringify(sent)) {
+    return;
+  }
+  names.add(mark);
+  console.warn(`rxraft: ${changedArguments(name)}`);
+}
+
+/** An error makes a template render, and so call its query again. This pause ends that loop. */
+const retryPauseMs = 250;
+
+/** The calls of a query with one input. */
+interface EqualCalls {
+  /** The object of the last call. */
+  input: unknown;
+  /** Its Observable replaces one that has failed, and has had no value yet. */
+  isRetry: boolean;
+  /** From then on, a call gets a new Observable. */
+  retryAt: number;
+}
+
 /**
- * Equal inputs give the same cold Observable while the program holds it, also after an error. A
- * template calls its query at each render, and would subscribe again to another Observable.
+ * Equal inputs give the same cold Observable while the program holds it: a template calls its query
+ * at each render, and would subscribe again to another Observable. After an error, the next call
+ * gets a new one, as a button "Try again" needs it. If that fails too, it stays for a short pause.
  */
-export function stableQuery(client: object, name: string, query: Query): Query {
+export function stableQuery(client: { now(): number }, name: string, query: Query): Query {
   const known = new Map<string, WeakRef<Observable<unknown>>>();
+  const callsOf = new WeakMap<object, EqualCalls>();
   let sweepAt = 0;
+  const open = (sent: { input?: unknown }, calls: EqualCalls): Observable<unknown> => {
+    const value$ = query(sent.input).pipe(
+      tap({
+        next: () => Object.assign(calls, { isRetry: false, retryAt: Infinity }),
+        error: () => (calls.retryAt = client.now() + (calls.isRetry ? retryPauseMs : 0)),
+      }),
+    );
+    return defer(() => {
+      warnIfChanged(client, name, calls.input, sent);
+      return value$;
+    });
+  };
   return (input) => {
     const sent = sentInput(client, name, input);
     const key = JSON.stringify(sent);
     const held$ = known.get(key)?.deref();
-    if (held$) return held$;
+    const earlier = held$ && callsOf.get(held$);
+    if (earlier && client.now() < earlier.retryAt) {
+      earlier.input = input;
+      return held$;
+    }
     if (known.size >= sweepAt) {
       for (const [each, reference] of known) if (!reference.deref()) known.delete(each);
       sweepAt = 2 * known.size;
     }
-    const value$ = sent instanceof AppError ? throwError(() => sent) : query(sent.input);
+    const calls: EqualCalls = { input, isRetry: earlier !== undefined, retryAt: Infinity };
+    const value$ = sent instanceof AppError ? throwError(() => sent) : open(sent, calls);
     known.set(key, new WeakRef(value$));
+    callsOf.set(value$, calls);
     return value$;
   };
 }

@@ -6,7 +6,7 @@ import { isPageSize, pageSizes } from '../frames.js';
 import type { Page, PageRequest } from '../table.js';
 import type { QueryOptions } from './api.js';
 import { pageTargetOf } from './api.js';
-import { sentInput } from './inputs.js';
+import { sentInput, warnIfChanged } from './inputs.js';
 import type { Screen } from './screen.js';
 import { waiting } from './screen.js';
 
@@ -70,6 +70,7 @@ export function openList<Item>(
     calls.watch(name, sent.input, page, queryOptions);
   let pages: Pages | undefined;
   const joined$ = new Observable((subscriber) => {
+    warnIfChanged(calls, name, input, sent);
     const equal = [...lists].find(([, other]) => other === key)?.[0];
     const own = (pages = new Pages(size, watch, subscriber, equal));
     lists.set(own, key);

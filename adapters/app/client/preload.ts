@@ -28,7 +28,7 @@ export async function preload<Args extends unknown[], Value>(
   if (target?.kind !== 'query') throw new TypeError(advice);
   const { name, calls } = target;
   const atCall = typedCopy(input);
-  const value$ = calls.query(name, atCall, firstPage(options as PagedOptions), { isFresh: true });
+  const value$ = calls.query(name, atCall, firstPage(options as PagedOptions));
   const value = await firstValueFrom(value$.pipe(throwIfEmpty(() => new TypeError(advice))));
   return { name, input: atCall, value: value as Value };
 }

@@ -1,7 +1,7 @@
 /**
  * The subscriptions of a page, across its connections. Equal ones are one on the wire. A new one is
  * sent when the earlier commands of the page have ended (outbox.ts). A further subscriber of an
- * open one waits for those commands and then for a `sync`, unless the page is offline.
+ * open one waits for those commands and then for a `sync`. Only a hook does not wait offline.
  */
 import type { SchedulerLike, Subscriber, Subscription } from 'rxjs';
 import type { ErrorFields } from '../errors.js';
@@ -202,13 +202,13 @@ export class Queries {
     );
   }
 
-  /** Gives the joining subscribers what the page has, because no node can confirm it. */
+  /** Gives the joining hooks what the page has, because no node can confirm it. */
   private showKnown(): void {
     this.screen.step(() => {
       for (const [subscriber, { query }] of this.joining) {
-        const { isFresh, recovers } = query.subscribers.get(subscriber) ?? {};
+        const { mayBeOld, recovers } = query.subscribers.get(subscriber) ?? {};
         const { value } = query;
-        if (isFresh || value === waiting || (value instanceof Refused && !recovers)) continue;
+        if (!mayBeOld || value === waiting || (value instanceof Refused && !recovers)) continue;
         this.joining.delete(subscriber);
         subscriber.next(value);
       }

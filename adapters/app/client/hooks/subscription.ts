@@ -1,8 +1,7 @@
 /** The subscription of a component. All hooks for queries use it. */
 import { useEffect, useMemo, useState } from 'react';
 import type { Observable, Subscription } from 'rxjs';
-import type { AppError } from '../../errors.js';
-import { Refused } from '../../errors.js';
+import { AppError, codes, Refused } from '../../errors.js';
 import { queryOf, targetOf } from '../api.js';
 import { Cell, useCell } from './cell.js';
 
@@ -41,11 +40,11 @@ export function stateAfter<Value>(emitted: Value | Refused): QueryState<Value> {
 export function openQuery<Args extends unknown[], Value>(
   query: (...input: Args) => Observable<Value>,
   input: Args,
-  isFresh = false,
+  mayBeOld = true,
 ): Observable<Value | Refused> {
   const target = targetOf(query);
   if (target?.kind !== 'query') return query(...input);
-  const recovering = queryOf(target.calls, target.name, { recovers: true, isFresh });
+  const recovering = queryOf(target.calls, target.name, { recovers: true, mayBeOld });
   return recovering(input[0]) as Observable<Value | Refused>;
 }
 
@@ -70,10 +69,22 @@ const advice =
 /**
  * A miss is a first value whose render has another input already, as with `Date.now()`. Fast typing
  * can miss too. So after these misses, the hook subscribes only when the input has rested.
+ * After many, it has an error in place of `isLoading`, which lasts until a value is shown.
  */
 const undelayedMisses = 3;
 const delayMs = 100;
-const missesUntilWarning = 15;
+const missesUntilError = 15;
+
+const neverLoads = (): QueryState<never> =>
+  stateOf<never>(undefined, new AppError(codes.invalid, advice));
+
+/** What a component keeps between its renders. */
+interface Renders {
+  code: object;
+  changes: number;
+  misses: number;
+  failed?: QueryState<never>;
+}
 
 /**
  * Subscribes to `open()` for each `query` and `key`, and returns `initial()` until it emits. The
@@ -87,7 +98,7 @@ export function useSubscription<Value>(
 ): QueryState<Value> {
   // Only a hot reload computes this again.
   const code = useMemo(() => ({}), []);
-  const [own] = useState({ code, changes: 0, misses: 0 });
+  const [own] = useState<Renders>({ code, changes: 0, misses: 0 });
   const [last, setLast] = useState(() => ({ query, key, cell: new Cell(initial()) }));
   if (typeof query !== 'function' || own.changes > maxChanges) throw new TypeError(advice);
   let { cell } = last;
@@ -108,7 +119,7 @@ export function useSubscription<Value>(
     let values = 0;
     let subscription: Subscription | undefined;
     const show = (state: QueryState<Value>): void => {
-      if (values++ === 0 && ++own.misses === missesUntilWarning) console.warn(`rxraft: ${advice}`);
+      if (values++ === 0 && ++own.misses === missesUntilError) console.warn(`rxraft: ${advice}`);
       cell.set(state);
     };
     const subscribe = (): void => {
@@ -125,5 +136,6 @@ export function useSubscription<Value>(
       subscription?.unsubscribe();
     };
   }, [query, key, cell]);
-  return useCell(cell);
+  const state = useCell(cell);
+  return state.isLoading && own.misses >= missesUntilError ? (own.failed ??= neverLoads()) : state;
 }

@@ -48,8 +48,8 @@ export function usePagedQuery<Input, Item>(
   { size, preloaded }: PagedQueryOptions<NoInfer<Item>> = {},
 ): PagedQueryState<Item> {
   const [progress] = useState<Progress>({ shown: 0, more: null, wantsMore: false });
-  const open = (isFresh: boolean): Observable<List<Item> | Refused> =>
-    resume(openList<Item>(query, input, { size }, { recovers: true, isFresh }), progress);
+  const open = (mayBeOld: boolean): Observable<List<Item> | Refused> =>
+    resume(openList<Item>(query, input, { size }, { recovers: true, mayBeOld }), progress);
   const key = keyOf([input, size]);
   const { value, error, isLoading } = usePreloaded<List<Item>>(preloaded, query, input, key, open);
   useEffect(() => {

@@ -25,27 +25,27 @@ export function usePreloadedQuery<Args extends unknown[], Value>(
   query: (...input: Args) => Observable<Value>,
   ...input: Skippable<NoInfer<Args>>
 ): QueryState<Value> {
-  return usePreloaded(preloaded, query, input[0], keyOf(input), (isFresh) =>
-    openQuery(query, input as Args, isFresh),
+  return usePreloaded(preloaded, query, input[0], keyOf(input), (mayBeOld) =>
+    openQuery(query, input as Args, mayBeOld),
   );
 }
 
 /**
  * Like `useSubscription`, but has the preloaded value while it loads. A component that mounts again
- * gets the last value shown. `isFresh`: what an offline page has may be older than that value.
+ * gets the last value shown. What an offline page has may be older, so it does not replace that value.
  */
 export function usePreloaded<Value>(
   preloaded: Preloaded<Value> | undefined,
   query: AnyQuery,
   input: unknown,
   key: string,
-  open: (isFresh: boolean) => Observable<Value | Refused>,
+  open: (mayBeOld: boolean) => Observable<Value | Refused>,
 ): QueryState<Value> {
   const isOwn =
     preloaded !== undefined &&
     preloaded.name === targetOf(query)?.name &&
     sortedKeyOf(preloaded.input) === sortedKeyOf(input);
-  const live = useSubscription(query, key, () => open(isOwn && !successors.has(preloaded)));
+  const live = useSubscription(query, key, () => open(!isOwn || successors.has(preloaded)));
   const isNeeded = isOwn && live.isLoading;
   // A part of the page that hydrates late must first render what the server has rendered.
   const successor = useSyncExternalStore(

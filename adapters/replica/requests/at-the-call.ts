@@ -1,0 +1,47 @@
+/** An Observable sends its arguments as they were at the call, however late it is subscribed. */
+import { changedArguments } from '../../errors.js';
+
+/** Takes the name of a method, and the function that builds its request of plain data and bytes. */
+export type AtTheCall = <T>(name: string, build: () => T) => () => T;
+
+/**
+ * Builds a request now. The returned function gives that request, or throws what `build` has
+ * thrown. If the arguments have changed by then, the program may mean either value, so it gets one
+ * warning for each name.
+ */
+export function atTheCall(
+  warn = (text: string): void => console.warn(`rxraft: ${text}`),
+): AtTheCall {
+  const warned = new Set<string>();
+  return (name, build) => {
+    const first = outcomeOf(build);
+    return () => {
+      if (!warned.has(name) && !isSame(first.request, outcomeOf(build).request)) {
+        warned.add(name);
+        warn(changedArguments(name));
+      }
+      if ('error' in first) throw first.error;
+      return first.request;
+    };
+  };
+}
+
+function outcomeOf<T>(build: () => T): { request: T } | { request?: never; error: unknown } {
+  try {
+    return { request: build() };
+  } catch (error) {
+    return { error };
+  }
+}
+
+function isSame(a: unknown, b: unknown): boolean {
+  if (typeof a !== 'object' || typeof b !== 'object' || !a || !b) return Object.is(a, b);
+  if (a instanceof Uint8Array && b instanceof Uint8Array) {
+    return a.length === b.length && a.every((byte, at) => byte === b[at]);
+  }
+  const [own, other] = [Object.entries(a), Object.entries(b)];
+  return (
+    own.length === other.length &&
+    own.every(([field, part], at) => field === other[at]?.[0] && isSame(part, other[at][1]))
+  );
+}
