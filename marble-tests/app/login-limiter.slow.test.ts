@@ -1,8 +1,11 @@
 import type { BetterAuthOptions } from 'better-auth';
 import { betterAuth } from 'better-auth';
 import { emailOTP } from 'better-auth/plugins/email-otp';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { z } from 'zod';
 import { tableOf } from '../../adapters/app/auth/models.js';
+import { defineApp, table } from '../../adapters/app/index.js';
+import type { AppNode } from '../../adapters/app/node.js';
 import { ann, startLogins, team } from './logins.js';
 
 type Logins = Awaited<ReturnType<typeof startLogins>>;
@@ -108,7 +111,41 @@ it('counts on each node while the leader lacks the command', async () => {
   await logins.a.ask('sign-up/email', ann);
   const older = logins.login.addTo(team);
   expect(older.procedures).toHaveProperty(['auth.count']);
-  Reflect.deleteProperty(older.procedures, 'auth.count');
+  for (const name of ['auth.count', '$auth.count']) Reflect.deleteProperty(older.procedures, name);
   const signIn = await restart(logins, older);
   for (const status of [200, 200, 200, 429]) expect(await signIn()).toBe(status);
+});
+
+describe('an app that has names of the login', () => {
+  const user = z.object({ id: z.string(), name: z.string() });
+
+  it('keeps its own auth.count and auth.turn, and the cluster still counts', async () => {
+    const { app, command } = defineApp({ user, tables: {} });
+    const run = vi.fn(() => 7);
+    const own = app({ auth: { count: command.internal(run), turn: command.internal(run) } });
+    const logins = await startLogins({ rateLimit }, quick, own as never);
+    expect(await allowed([logins.a, logins.b, logins.c])).toBe(3);
+    expect(run).not.toHaveBeenCalled();
+    const node = logins.cluster.node('a') as never as AppNode<typeof own>;
+    expect([await node.command.auth.count(), await node.command.auth.turn()]).toEqual([7, 7]);
+  });
+
+  it('keeps its own table auth.rateLimit, and each node counts for itself', async () => {
+    const own = defineApp({ user, tables: { 'auth.rateLimit': table(z.any()) } }).app({});
+    const logins = await startLogins({ rateLimit }, quick, own as never);
+    expect(await allowed([logins.a, logins.b])).toBe(6);
+    expect(await countedPaths(logins)).toEqual([]);
+  });
+
+  it.each(['auth.rateLimit', 'auth.user'])('can log in after it has dropped %s', async (name) => {
+    const logins = await startLogins({ rateLimit }, quick);
+    const { cluster } = logins;
+    await cluster.stop();
+    const tables = { [name]: table(z.any(), { migrations: { drop: () => null } }) };
+    const dropping = defineApp({ user, tables }).app({});
+    const [node] = cluster.ids.map((id) => cluster.start(id, dropping as never));
+    await node?.read((db) => tableOf(db, name.slice('auth.'.length)).count());
+    const signIn = await restart(logins);
+    for (const status of [401, 401, 401, 429]) expect(await signIn()).toBe(status);
+  });
 });

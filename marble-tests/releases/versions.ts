@@ -71,4 +71,6 @@ export const releases = all.slice(1);
 export const releasesWithApps = all.slice(2);
 /** 0.4 and later: they also have tables on disk, patches and edits by operators. */
 export const releasesWithFiles = all.slice(3);
+/** 0.5 and later: they also have triggers, and count the tries of passwords together. */
+export const releasesWithTriggers = all.slice(4);
 export const current = new Version('current', fileURLToPath(new URL('../../', import.meta.url)));

@@ -170,6 +170,7 @@ function nextOf(range: FrozenRange): StoredRecord[] {
 function requireOneShape(state: AppState, ranges: readonly Range[]): void {
   for (const [name, { next }] of state.indexes.progress) {
     const own = ranges.map((range) => intersect(range, withPrefix(`${name}/`)));
+    if (state.tables.get(name)?.ignoresMigrations) continue;
     if (next === null || own.every(({ start, end }) => start >= end)) continue;
     const text = `a migration has changed only a part of ${name}: wait for it, or take a backup`;
     throw new AppError(adminCodes.conflict, text);

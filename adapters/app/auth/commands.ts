@@ -12,6 +12,7 @@ import { plainValues } from '../users.js';
 import { equal } from './filter.js';
 import type { Models } from './models.js';
 import { byIndex, tableOf } from './models.js';
+import { turnCall } from './names.js';
 import type { Operation, Writer } from './operations.js';
 import {
   apply,
@@ -51,7 +52,7 @@ export function commandsOf(models: Models): Procedures {
       }
       run(context, models, (writer) => replay(writer, steps));
     }),
-    'auth.turn': internal(ticketSchema, ({ now }, ticket) => turns.ask(ticket, now)),
+    [turnCall]: internal(ticketSchema, ({ now }, ticket) => turns.ask(ticket, now)),
     'auth.cascade': internal(operationSchema, (context, operation) => {
       // A timer that outlived the last batch would delete records that are created later.
       context.cancel('auth.cascade', timerKey(operation));

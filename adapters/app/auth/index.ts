@@ -16,6 +16,7 @@ import { equal } from './filter.js';
 import { limiterCommands, limiterPlugin, withNode } from './limiter.js';
 import type { Row } from './models.js';
 import { byIndex, modelsOf, tableOf, tablesOf } from './models.js';
+import { withOldNames } from './names.js';
 import { failurePlugin } from './plugin.js';
 import type { LoginNode } from './runner.js';
 import { Runner } from './runner.js';
@@ -120,12 +121,20 @@ export function defineLogin<Options extends BetterAuthOptions>(
       ...options,
       plugins: [failurePlugin(), cookiePlugin(), ...(options.plugins ?? []), limiterPlugin()],
     },
-    addTo: (app) => ({
-      ...app,
-      [loginScope]: scope,
-      tables: joined(app?.tables, withCascades(tablesOf(models), models)),
-      procedures: joined(app.procedures, { ...commandsOf(models), ...limiterCommands() }),
-    }),
+    addTo: (app) => {
+      const tables = { ...withCascades(tablesOf(models), models) };
+      // An app of 0.4 may have a table of this name. Each node then counts the tries on its own.
+      const isTaken =
+        options.rateLimit?.storage !== 'database' && 'auth.rateLimit' in (app?.tables ?? {});
+      if (isTaken) delete tables['auth.rateLimit'];
+      const commands = { ...commandsOf(models), ...(!isTaken && limiterCommands()) };
+      return {
+        ...app,
+        [loginScope]: scope,
+        tables: joined(app?.tables, tables),
+        procedures: withOldNames(joined(app.procedures, commands)),
+      };
+    },
     database: (node) => {
       callsOf(node);
       const runner = withinLogins(new Runner(node, models));
@@ -164,7 +173,7 @@ function addRecord(node: LoginNode, model: string, set: object): Promise<unknown
   return callsOf(node).command('auth.write', { type: 'create', model, where: [], set });
 }
 
-function joined(own: object | undefined, added: object): object {
+function joined<Named extends object>(own: Named | undefined, added: Named): Named {
   if (own === undefined) throw new ConfigError('addTo', 'give it what app({ … }) returns');
   const taken = Object.keys(added).find((name) => name in own);
   if (taken === undefined) return { ...own, ...added };

@@ -15,6 +15,7 @@ import { AppError, codes } from '../errors.js';
 import { loginTimes } from '../time-limits.js';
 import type { Row } from './models.js';
 import { byIndex, tableOf } from './models.js';
+import { callLogin, countCall } from './names.js';
 import type { LoginNode } from './runner.js';
 
 type Storage = NonNullable<NonNullable<BetterAuthOptions['rateLimit']>['customStorage']>;
@@ -81,6 +82,7 @@ function storageOf(node: LoginNode, { options, rateLimit }: AuthContext): Storag
   const sharesAll = options.rateLimit?.storage === 'database';
   const sharedPaths = guessablePaths(options);
   const counters = new Map<string, Counter>();
+  const hasTable = countCall in (targetOf(node.command)?.calls.procedures ?? {});
   // Tasks must not inherit the async context of a request.
   const outside = new AsyncResource('rxraft');
   return {
@@ -88,9 +90,10 @@ function storageOf(node: LoginNode, { options, rateLimit }: AuthContext): Storag
       const { window = rateLimit.window, max = rateLimit.max } = rule;
       const tried = { key, windowMs: Math.min(window * 1000, Number.MAX_SAFE_INTEGER), max };
       const isShared = sharesAll || sharedPaths.has(key.slice(key.indexOf('/')));
-      const waitMs = isShared
-        ? await countInCluster(node, outside, counters, tried)
-        : countInMemory(counters, tried);
+      const waitMs =
+        isShared && hasTable
+          ? await countInCluster(node, outside, counters, tried)
+          : countInMemory(counters, tried);
       return { allowed: waitMs === 0, retryAfter: Math.ceil(waitMs / 1000) || null };
     },
   };
@@ -115,7 +118,7 @@ async function countInCluster(
   if (waitMs > 0) return waitMs;
   const { calls } = targetOf(node.command) as Target;
   try {
-    const result = await outside.runInAsyncScope(() => calls.command('auth.count', tried));
+    const result = await outside.runInAsyncScope(() => callLogin(calls, countCall, tried));
     // The table now has the count, and an operator may reset it there.
     counters.delete(tried.key);
     return result as number;
@@ -143,7 +146,7 @@ function countInMemory(counters: Map<string, Counter>, tried: Try): number {
 export function limiterCommands(): Procedures {
   const { internal } = defineApp({ user: v.unknown(), tables: {} }).command;
   const input = v.object({ key: v.string(), windowMs: v.number(), max: v.number() });
-  return { 'auth.count': internal(input, ({ db, now }, tried) => countInTable(db, tried, now)) };
+  return { [countCall]: internal(input, ({ db, now }, tried) => countInTable(db, tried, now)) };
 }
 
 function countInTable(db: object, tried: Try, now: number): number {

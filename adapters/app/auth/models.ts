@@ -5,6 +5,7 @@ import type { DBFieldAttribute } from 'better-auth/db';
 import { getAuthTables } from 'better-auth/db';
 import * as v from 'valibot';
 import { ConfigError } from '../../../lib/config.js';
+import { ofLibrary } from '../data/layout.js';
 import { copyOf } from '../data/rows.js';
 import { isEqual } from '../patch.js';
 import type { Schema } from '../schema.js';
@@ -167,6 +168,7 @@ export function tablesOf(models: Models): Record<string, TableDefinition> {
       migrations: {},
       // Any field of a plugin may be a secret, and editing an e-mail address takes the account.
       secret: true,
+      ...ofLibrary,
     };
   }
   return tables;

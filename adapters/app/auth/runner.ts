@@ -10,6 +10,7 @@ import { loginTimes } from '../time-limits.js';
 import { plainValues } from '../users.js';
 import { equal } from './filter.js';
 import type { Models, Row } from './models.js';
+import { callLogin, turnCall } from './names.js';
 import type { Operation, Result, Step, Writer } from './operations.js';
 import { apply, batchRecords, digestOf, isWrite, pendingWriter, replay } from './operations.js';
 import { followedRead } from './scope.js';
@@ -33,7 +34,7 @@ const maxAttempts = 20;
 export class Runner {
   /** Better Auth keeps its transaction in the async context, which tasks must not inherit. */
   private readonly outside = new AsyncResource('rxraft');
-  private readonly turns = new Turns((ticket) => this.call('auth.turn', ticket));
+  private readonly turns = new Turns((ticket) => this.call(turnCall, ticket));
 
   constructor(
     private readonly node: LoginNode,
@@ -180,7 +181,7 @@ export class Runner {
 
   private call(name: string, input: unknown): Promise<unknown> {
     const { calls } = targetOf(this.node.command) as Target;
-    return this.outside.runInAsyncScope(() => calls.command(name, input));
+    return this.outside.runInAsyncScope(() => callLogin(calls, name, input));
   }
 
   private async read<T>(work: (writer: Writer) => Sliced<T>, given?: Writer): Promise<T> {

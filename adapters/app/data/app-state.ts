@@ -95,7 +95,8 @@ export class AppState {
     }
   }
 
-  progressOf({ name }: TableLayout): MigrationProgress {
+  progressOf({ name, ignoresMigrations }: TableLayout): MigrationProgress {
+    if (ignoresMigrations) return notMigrated;
     return this.indexes.progress.get(name) ?? notMigrated;
   }
 

@@ -64,6 +64,14 @@ export interface IndexLayout {
 /** The key of a `DeleteHook` in the definition of a table. It is not public. */
 export const beforeDelete: unique symbol = Symbol('beforeDelete');
 
+const libraryMark = Symbol('ofLibrary');
+
+/**
+ * Marks the definition of a table that rxraft makes. No program can list migrations for it, so it
+ * ignores those of an earlier table of its name, such as the one that has dropped it.
+ */
+export const ofLibrary: object = { [libraryMark]: true };
+
 /** Runs in the transaction that deletes a record. Each run of a command has one `db`. */
 export type DeleteHook = (reader: Reader, db: object, key: string) => void;
 
@@ -75,6 +83,7 @@ export interface TableLayout {
   readonly defaults: readonly (readonly [field: string, value: unknown])[];
   readonly migrations: readonly (readonly [name: string, migrate: Migration])[];
   readonly beforeDelete?: DeleteHook | undefined;
+  readonly ignoresMigrations?: boolean;
   /** The records after the one that is written still have their old values. */
   readonly isMigrating?: boolean;
   /** Only in the private copy of a rehearsal. */
@@ -122,6 +131,7 @@ export function layoutOf(tables: TableDefinitions): ReadonlyMap<string, TableLay
         indexes: Object.entries(indexes).map(indexOf),
         defaults: defaultsOf(name, tables[name]?.defaults),
         beforeDelete: Reflect.get(tables[name] ?? {}, beforeDelete) as DeleteHook | undefined,
+        ignoresMigrations: libraryMark in (tables[name] ?? {}),
       },
     ]),
   );
