@@ -129,15 +129,14 @@ describe('IndexedDB', () => {
   it('lets a loop apply the committed entries of its last run before any election', async () => {
     const open = durable.indexedDb();
     const idle = { network: () => NEVER, stateMachine: () => NEVER };
-    const applied$ = (timeout$: Observable<{ type: 'timedOut' }>): Observable<unknown> =>
+    const applied$ = (type: 'timedOut' | 'minimumElapsed'): Observable<unknown> =>
       usingStore(open, ({ recovered, storage }) => {
         const core = raft({ id: 'a', initialVoters: ['a'], ...recovered });
-        return loop(core, { ...idle, storage, clock: () => timeout$ }).pipe(ofType('apply'));
+        const clock = () => defer(async () => ({ type }));
+        return loop(core, { ...idle, storage, clock }).pipe(ofType('apply'));
       });
-    const first = await firstValueFrom(
-      applied$(defer(async () => ({ type: 'timedOut' }) as const)),
-    );
-    expect(await firstValueFrom(applied$(NEVER))).toEqual(first);
+    const first = await firstValueFrom(applied$('timedOut'));
+    expect(await firstValueFrom(applied$('minimumElapsed'))).toEqual(first);
   });
 
   it('is released for other tabs when its node ends', async () => {

@@ -56,8 +56,6 @@ export interface Calls {
 
 export interface PageCalls extends Calls {
   readonly screen: Screen;
-  /** The time of the page's scheduler. */
-  now(): number;
   /** For `screen.show`: the values of the node, which must not be changed, or `waiting`. */
   watch(
     name: string,

@@ -37,7 +37,7 @@ export interface ClientSettings {
 
 export class Client implements PageCalls, ConnectionEvents {
   readonly status$ = new BehaviorSubject<ConnectionStatus>({ type: 'connecting' });
-  readonly screen = new Screen();
+  readonly screen = new Screen(() => this.settings.scheduler.now());
   private readonly queries: Queries;
   private readonly commands: Commands;
   private readonly connection: Connection;
@@ -91,10 +91,6 @@ export class Client implements PageCalls, ConnectionEvents {
         );
       }),
     );
-  }
-
-  now(): number {
-    return this.settings.scheduler.now();
   }
 
   close(): void {

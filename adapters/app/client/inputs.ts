@@ -4,6 +4,7 @@ import { defer, tap, throwError } from 'rxjs';
 import { changedArguments } from '../../errors.js';
 import { AppError } from '../errors.js';
 import { textOf } from './frame-text.js';
+import type { Screen } from './screen.js';
 
 type Query = (input: unknown) => Observable<unknown>;
 
@@ -54,7 +55,7 @@ interface EqualCalls {
  * at each render, and would subscribe again to another Observable. After an error, the next call
  * gets a new one, as a button "Try again" needs it. If that fails too, it stays for a short pause.
  */
-export function stableQuery(client: { now(): number }, name: string, query: Query): Query {
+export function stableQuery(client: { screen: Screen }, name: string, query: Query): Query {
   const known = new Map<string, WeakRef<Observable<unknown>>>();
   const callsOf = new WeakMap<object, EqualCalls>();
   let sweepAt = 0;
@@ -62,7 +63,7 @@ export function stableQuery(client: { now(): number }, name: string, query: Quer
     const value$ = query(sent.input).pipe(
       tap({
         next: () => Object.assign(calls, { isRetry: false, retryAt: Infinity }),
-        error: () => (calls.retryAt = client.now() + (calls.isRetry ? retryPauseMs : 0)),
+        error: () => (calls.retryAt = client.screen.now() + (calls.isRetry ? retryPauseMs : 0)),
       }),
     );
     return defer(() => {
@@ -75,7 +76,7 @@ export function stableQuery(client: { now(): number }, name: string, query: Quer
     const key = JSON.stringify(sent);
     const held$ = known.get(key)?.deref();
     const earlier = held$ && callsOf.get(held$);
-    if (earlier && client.now() < earlier.retryAt) {
+    if (earlier && client.screen.now() < earlier.retryAt) {
       earlier.input = input;
       return held$;
     }

@@ -28,6 +28,8 @@ export class Screen {
   /** Set while an optimistic update is computed. */
   private postponed: (() => void)[] | null = null;
 
+  constructor(readonly now = (): number => Date.now()) {}
+
   show(name: string, input: unknown, source$: Observable<unknown>): Observable<unknown> {
     return new Observable((subscriber) => {
       const copies = new WeakMap<object, unknown>();

@@ -43,7 +43,6 @@ function pageClient<A extends App>(rendered: Rendered, open: () => AppClient<A>)
     ).pipe(throwIfEmpty(() => new AppError(codes.unavailable, noValue)));
   const calls: PageCalls = {
     screen: own.screen,
-    now: () => own.now(),
     command: (...call) => rendered.clearAfter(zone.runOutsideAngular(() => own.command(...call))),
     watch: (...call) => own.watch(...call),
     query: (name, input, page, options) =>

@@ -75,7 +75,6 @@ function renderingCalls(own: Calls, rendered: Rendered, timeoutMs: number): Page
   };
   return {
     screen: new Screen(),
-    now: () => Date.now(),
     watch: () => EMPTY,
     command: (name, input) =>
       rendered.clearAfter(zone.runOutsideAngular(() => own.command(name, input))),
