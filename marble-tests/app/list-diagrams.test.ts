@@ -5,6 +5,7 @@ import { describe, it } from 'vitest';
 import { z } from 'zod';
 import type { Paged } from '../../adapters/app/client/connect.js';
 import { paged } from '../../adapters/app/client/connect.js';
+import { openList } from '../../adapters/app/client/paged.js';
 import type { ContextOf, Selection } from '../../adapters/app/index.js';
 import { defineApp, Refused, table } from '../../adapters/app/index.js';
 import { AppCluster } from '../../adapters/testing/index.js';
@@ -166,16 +167,17 @@ it(
 );
 
 it(
-  'a second list begins with its first page, but offline with the pages of the first list',
+  'a second list begins with its first page, but that of an offline hook with those of the first',
   timeline(10_000, ({ act, run, see }) => {
     const { cluster, api, list } = start();
     const another = (): Paged<string> => paged(api.query.list, undefined, { size: 2 });
-    const offline = another();
+    const offline = openList<string>(api.query.list, undefined, { size: 2 }, { mayBeOld: true });
     act('-m------', list.more);
     run('---!-^--', cluster, 'b');
     act('-------m', offline.more);
     see('ab------', settled(list), first);
     see('--a-----', textsOf(another(), 20_000), first);
+    see('-----a--', textsOf(another(), 40_000), first);
     see('----b--(cd)', textsOf(offline, 40_000), { ...first, c: 'klmn…', d: 'klmnop' });
   }),
 );
