@@ -70,7 +70,8 @@ export class Files {
     fstat: (fd: number): object => this.calls.stat(fd),
     statfs: (): object => {
       const free = this.freeBytes.get(this.system.current.folder);
-      return { type: 0xef53, bsize: 4096, bavail: free === undefined ? 1e9 : free / 4096 };
+      const bavail = free === undefined ? 1e9 : free / 4096;
+      return { type: 0xef53, bsize: 4096, blocks: 1e9, bavail };
     },
     readdir: (path: string): string[] => asFolder(this.find(path)).names(),
     mkdir: (path: string, options?: Options): string | undefined => {
