@@ -16,6 +16,7 @@ import {
 } from 'rxjs';
 import type { NodeId } from '../../lib/position.js';
 import { parseAddress } from '../server/listen.js';
+import { noSpace } from '../storage/disk/folder.js';
 import type { ChildEvent } from './child-process.js';
 import { child, Processes } from './child-process.js';
 import { pageServer } from './page-server.js';
@@ -125,6 +126,8 @@ class ProgressReporter {
   private readonly listening = new Set<NodeId>();
   private readonly ended = new Set<NodeId>();
   private readonly removed = new Set<NodeId>();
+  /** The nodes whose first start has failed because of a full disk. */
+  private readonly full = new Set<NodeId>();
   private leader: NodeId | null = null;
   private term = 0;
   /** The overview was printed: all nodes were running, with a leader. */
@@ -155,6 +158,7 @@ class ProgressReporter {
       case 'message':
         return this.onMessage(id, event.message);
       case 'line':
+        if (!this.listening.has(id) && event.text.includes(noSpace)) this.full.add(id);
         return this.options.printError(`${id}: ${event.text}\n`);
       case 'ended':
         return this.onEnded(id, event);
@@ -220,7 +224,10 @@ class ProgressReporter {
   ): void {
     if (this.isStopping || this.hasFailed || this.isRemoved(id)) return;
     const pid = this.pids.get(id);
-    if (!this.listening.has(id)) {
+    // A majority goes on, and the node returns when its disk has room.
+    const waitsForRoom =
+      this.full.has(id) && 2 * this.full.size < Object.keys(this.options.members).length;
+    if (!this.listening.has(id) && !waitsForRoom) {
       // A second try would fail as well. The node has printed the reason.
       this.options.printError(`${id} could not be started: the process ${cause}\n`);
       this.hasFailed = true;
@@ -233,13 +240,14 @@ class ProgressReporter {
         ? 'stopped on the dashboard, start it again there'
         : `it will be started again in ${retryDelayMs / 1000} s`;
     this.options.print(`${this.time()} ${this.bold(id)} (process ${pid}) ${cause}; ${again}\n`);
+    this.printOverview();
   }
 
-  /** Prints the overview once, as soon as all nodes run and one of them leads. */
+  /** Prints the overview once, as soon as all nodes run or lack room, and one of them leads. */
   private printOverview(): void {
     const { members, areDefault, paint, print } = this.options;
     if (this.hasPrintedOverview || this.leader === null) return;
-    if (this.listening.size < Object.keys(members).length) return;
+    if (Object.keys(members).some((id) => !this.listening.has(id) && !this.full.has(id))) return;
     this.hasPrintedOverview = true;
     const rows = Object.entries(members).map(([id, address]) => [
       `  ${id}`,

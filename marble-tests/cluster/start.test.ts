@@ -1,6 +1,8 @@
 /** `rxraft start`: its output, the commands that it suggests, restarts and Ctrl-C. */
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { cleanUp, Cluster, isAlive, Run, temporaryFolder } from './cluster.js';
+import { cleanUp, Cluster, isAlive, Run, temporaryFolder, until } from './cluster.js';
 
 describe('a cluster on this machine', () => {
   let cluster: Cluster;
@@ -112,5 +114,34 @@ describe('a cluster with a node that does not start', () => {
     expect(ran.stderr).toMatch(/n\d could not be started/);
     const again = await Cluster.start({ folder, ports: cluster.ports });
     expect((await again.stop()).ran.code).toBe(0);
+  });
+
+  it('goes on with a majority if a disk is full, and takes that node back when it has room', async () => {
+    const cluster = await Cluster.start();
+    await cluster.client(['put', 'color', 'blue']);
+    await cluster.stop();
+    const { folder, ports } = cluster;
+    const markOf = (id: string): string => join(folder, 'data', `${id}.full`);
+    writeFileSync(
+      join(folder, 'full-disk.cjs'),
+      `const { existsSync, promises } = require('node:fs');
+      const { open } = promises;
+      promises.open = async (path, ...rest) => {
+        if (!existsSync(require('node:path').dirname(path) + '.full')) return open(path, ...rest);
+        throw Object.assign(new Error('ENOSPC'), { code: 'ENOSPC' });
+      };`,
+    );
+    const env = { NODE_OPTIONS: '--require ./full-disk.cjs' };
+    const start = () => new Run(['start', '--ports', ports.join(',')], { folder, env });
+    for (const id of ['n2', 'n3']) writeFileSync(markOf(id), '');
+    expect(await start().ended).toMatchObject({ code: 1 });
+
+    rmSync(markOf('n2'));
+    const run = start();
+    await run.waitForOutput(/n3: rxraft: .*no space left/);
+    await run.waitForOutput(/Ctrl-C stops the cluster/);
+    expect((await cluster.client(['put', 'color', 'red'])).code).toBe(0);
+    rmSync(markOf('n3'));
+    await until('n3 is back', async () => (await cluster.report()).verdict.startsWith('Healthy'));
   });
 });

@@ -140,7 +140,7 @@ export async function writeWhole(
 }
 
 const defaultHint = 'a read or a write failed: check this disk';
-const noSpace = 'no space left: make room on this disk';
+export const noSpace = 'no space left: make room on this disk';
 const hints: Readonly<Record<string, string>> = {
   ENOSPC: noSpace,
   EDQUOT: noSpace,
