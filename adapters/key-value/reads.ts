@@ -18,8 +18,8 @@ export function keyQueries(store: Store): Queries {
 }
 
 export function storeStatus(store: Store): MachineStatus {
-  const { size: keys, bytes, notice } = store;
-  return { keys, bytes, notice, budget: store, readsMarks: true };
+  const { size: keys, bytes, notice, budget } = store;
+  return { keys, bytes, notice, budget, readsMarks: true };
 }
 
 /** Throws a DecodeError. */

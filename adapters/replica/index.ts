@@ -15,7 +15,7 @@ export type { ReadOptions } from './options.js';
 export type { NodeAnswer } from './protocol.js';
 export type { ReplicaNode, StartedNode } from './replica-node.js';
 export { isCount, randomInteger, validateRequestId } from './requests/command-log.js';
-export type { Limit, OtherLimit } from './state/budget.js';
+export type { Budget, Limit, OtherLimit } from './state/budget.js';
 export { budgetNotice, onNode, remedyFor, smallestNode } from './state/budget.js';
 export type { Loader, Pause } from './state/loader.js';
 export { digestOf } from './state/sessions.js';

@@ -67,9 +67,9 @@ const nodeStatus = v.object({
   applied: count,
   keys: v.optional(count),
   bytes: v.optional(count),
-  /** How much data the members can hold, as far as this node knows. */
+  /** How much data each member can hold that answers the leader. */
   limits: v.optional(v.array(memberLimit)),
-  /** The lowest limit of the voters. The leader refuses to let the data grow beyond it. */
+  /** The lowest limit of the voters among them. The data can outgrow it: see `MemberLimits`. */
   lowestLimit: v.optional(memberLimit),
   notice: v.optional(v.string()),
   reducer: v.optional(v.object({ version: count, newest: count, fault: v.optional(v.string()) })),

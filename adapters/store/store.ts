@@ -11,6 +11,7 @@ import { DecodeError } from '../codec/values.js';
 import { NotApplied } from '../errors.js';
 import type {
   Applied,
+  Budget,
   Limit,
   Loader,
   MachineFormat,
@@ -95,6 +96,7 @@ export class Store implements Loader {
   /** The limit of this node alone. */
   readonly own: { maxBytes: number };
   otherLimit: OtherLimit | undefined;
+  private readonly maxStateBytes: number;
   readonly now: () => number;
   readonly format: MachineFormat;
   /** Of the write that was applied last. */
@@ -121,7 +123,8 @@ export class Store implements Loader {
 
   constructor(options: StoreOptions = {}) {
     const { transactions } = logFormats;
-    this.own = { maxBytes: options.maxStateBytes ?? Infinity };
+    this.maxStateBytes = options.maxStateBytes ?? Infinity;
+    this.own = { maxBytes: this.maxStateBytes };
     this.now = options.now ?? (() => Date.now());
     this.format = plainFormat(options.hasTransactions ? transactions : 0, transactions);
     this.derivation = options.derivation;
@@ -156,9 +159,15 @@ export class Store implements Loader {
     return this.current === null ? this.dropped.bytes : this.current.bytes + this.derived.bytes;
   }
 
-  /** The lowest limit of this node and the other voters. */
+  /** The limit for writes. If only this node's disk is too small, the others must still go on. */
   get maxBytes(): number {
-    return Math.min(this.own.maxBytes, this.otherLimit?.maxBytes ?? Infinity);
+    const { maxBytes = Infinity, heldBytes = 0 } = this.otherLimit ?? {};
+    return Math.min(this.maxStateBytes, Math.max(this.own.maxBytes, heldBytes), maxBytes);
+  }
+
+  /** For warnings and metrics, which also show that this node alone is too small. */
+  get budget(): Budget {
+    return { bytes: this.bytes, maxBytes: Math.min(this.own.maxBytes, this.maxBytes) };
   }
 
   get ownLimit(): Limit {
@@ -167,7 +176,7 @@ export class Store implements Loader {
 
   get notice(): string | undefined {
     const node = smallestNode(this.ownLimit, this.otherLimit);
-    return budgetNotice(this, `delete keys, ${node ? 'or ' : ''}${this.remedy}`, node);
+    return budgetNotice(this.budget, `delete keys, ${node ? 'or ' : ''}${this.remedy}`, node);
   }
 
   /** How an operator makes room for more data. */

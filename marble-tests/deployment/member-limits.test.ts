@@ -7,15 +7,15 @@ import { clusterReport, formatReport } from '../../adapters/cli/status.js';
 import { keyValueNode } from '../../adapters/key-value/embedded.js';
 import { replica } from '../../adapters/reducer/replica.js';
 import type { NodeHandle } from '../../adapters/replica/handle.js';
-import type { MembershipChange } from '../../adapters/replica/protocol.js';
-import { askNode } from '../../adapters/server/ask-node.js';
+import type { MembershipChange, NodeStatus } from '../../adapters/replica/protocol.js';
+import { askNode, askStatus } from '../../adapters/server/ask-node.js';
 import { FileStore } from '../../adapters/store/disk/file-store.js';
 import { Store } from '../../adapters/store/store.js';
 import { inCampaign, seeds } from '../search.js';
 import type { Member, StartOptions } from './cluster.js';
 import { Cluster } from './cluster.js';
-import { Folder } from './disk.js';
-import { remove, verdict } from './operator.js';
+import { Folder, systemError } from './disk.js';
+import { verdict } from './operator.js';
 import { mountPageFiles } from './page-file.js';
 import { simulate } from './scenarios.js';
 import { System } from './system.js';
@@ -122,6 +122,20 @@ class SizedCluster extends Cluster {
     return this.run(() => askNode(address, change, 20_000));
   }
 
+  async statusOf({ address }: Member): Promise<NodeStatus> {
+    const status = await this.run(() => askStatus(address, 1500));
+    if (status instanceof Error) throw status;
+    return status;
+  }
+
+  /** Each of these nodes takes a put every two seconds. */
+  async keepsWriting(members: readonly Member[], seconds: number): Promise<void> {
+    for (let second = 0; second < seconds; second += 2) {
+      for (const each of members) expect(await this.put(each, 1)).toBeUndefined();
+      await this.wait(2000);
+    }
+  }
+
   get voters(): string {
     return [...(this.leader?.status?.config.voters ?? [])].sort().join('');
   }
@@ -161,18 +175,17 @@ describe.each(seeds)('with seed %i', (seed) => {
       return tell(cluster, a, b, c);
     });
   };
-  const namesC = /is full.*make room on c, which has the lowest limit/;
 
   describe.each(Object.keys(programs) as Kind[])('%s', (kind) => {
     it(
-      'keeps to its smallest voter from the first burst on, and until that has more room',
+      'keeps to what a majority can hold from the first burst on, and until that has more room',
       story(kind, async (cluster, a, _, c) => {
-        cluster.limits.set('c', small);
+        cluster.limits.set('b', small).set('c', small);
         await cluster.until('a starts', () => a.handle !== null);
-        expect(await cluster.put(a, 30)).toMatch(namesC);
+        expect(await cluster.put(a, 30)).toMatch(/is full.*make room on [bc]: /);
         expect(cluster.keys.length).toBeLessThanOrEqual(11);
         await cluster.wait(2000);
-        expect(await verdict(cluster)).toContain('on c, which has the lowest limit');
+        expect(await verdict(cluster)).toContain('make room on b: ');
         await cluster.deleteAll(a);
         expect(await cluster.put(a, 3)).toBeUndefined();
         cluster.limits.delete('c');
@@ -182,10 +195,37 @@ describe.each(seeds)('with seed %i', (seed) => {
     );
 
     it(
+      'outgrows one small follower, but not while a majority needs that node',
+      story(kind, async (cluster, a, b) => {
+        cluster.limits.set('c', small);
+        await cluster.wait(3000);
+        expect(await cluster.put(a, 15)).toBeUndefined();
+        await cluster.wait(6000);
+        expect(await verdict(cluster)).toMatch(/^c uses 1\d\d % .*make room on c: /);
+        cluster.end(b, 'kill');
+        await cluster.wait(6000);
+        expect(await cluster.put(a, 1)).toMatch(/is full.*make room on c: /);
+        await cluster.restart(b);
+        expect(await cluster.put(a, 1)).toBeUndefined();
+      }),
+    );
+
+    it(
+      'keeps to the maxStateBytes of its leader',
+      story(kind, async (cluster, a) => {
+        cluster.limits.set('a', small);
+        await cluster.until('a leads', () => cluster.leader === a);
+        expect(await cluster.put(a, 30)).toMatch(/is full.*make room on a: /);
+      }),
+    );
+
+    it(
       'refuses a node that is too small before it gets data',
       story(kind, async (cluster) => {
+        // A voter that is even smaller is no reason to take it.
+        cluster.limits.set('c', small / 2).set('d', small);
+        await cluster.wait(3000);
         await cluster.put(await cluster.elected(), 15);
-        cluster.limits.set('d', small);
         const d = await cluster.startNew();
         const add = { type: 'add', id: 'd', address: d.address } as const;
         const text: unknown = expect.stringMatching(/^d is too small.* 100000 bytes.*on d, raise/);
@@ -215,44 +255,107 @@ describe.each(seeds)('with seed %i', (seed) => {
     }),
   );
 
-  it(
-    'keeps the limit of a voter that is down through restarts, until it is removed',
+  it.each([
+    ['a store', 'a', 'the leader'],
+    ['a store', 'b', 'a follower'],
+    ['a store', 'c', 'a follower'],
+    ['an app', 'a', 'the leader'],
+    ...inCampaign(['an app', 'b', 'a follower'] as const, ['an app', 'c', 'a follower'] as const),
+  ] as const)('%s goes on while the disk of %s, %s, fills, and that node returns', (kind, id) =>
+    story(kind, async (cluster, a) => {
+      for (const each of cluster.members) cluster.limits.set(each.id, 'disk');
+      const { files } = cluster;
+      const member = cluster.members.find((each) => each.id === id) as Member;
+      const others = cluster.others(member);
+      await cluster.until('a leads', () => cluster.leader === a);
+      for (const freeBytes of [100 * small, 10 * small, 4096]) {
+        files.freeBytes.set(member.folder, freeBytes);
+        await cluster.keepsWriting(others, 26);
+      }
+      const { role, lowestLimit, bytes = 0 } = await cluster.statusOf(a);
+      expect([role, lowestLimit?.node]).toEqual(['leader', id]);
+      expect(lowestLimit?.maxBytes).toBeLessThan(bytes);
+      expect(await verdict(cluster)).toMatch(new RegExp(`^${id} uses .*on ${id}: add disk space`));
+
+      files.onCall = (call) => {
+        if (call.id === id && call.type === 'write') throw systemError('ENOSPC');
+      };
+      // A supervisor starts it again, twice in vain.
+      for (let run = 0; run < 3; run += 1) {
+        cluster.start(member);
+        member.expectedError = /no space left/;
+        await cluster.keepsWriting(others, 4);
+        expect(member.process.isAlive).toBe(false);
+      }
+
+      files.onCall = () => undefined;
+      files.freeBytes.delete(member.folder);
+      cluster.start(member);
+      await cluster.keepsWriting(others, 6);
+      expect(await verdict(cluster)).toMatch(/^Healthy/);
+      expect((await cluster.statusOf(member)).bytes).toBe((await cluster.statusOf(a)).bytes);
+      cluster.end(others[0] as Member, 'kill');
+      await cluster.keepsWriting([member], 8);
+    })(),
+  );
+
+  it.each(['is killed', 'freezes'])('drops the limit of a voter that %s', (how) =>
     story('a store', async (cluster, a, b, c) => {
       cluster.limits.set('c', small);
       await cluster.wait(8000);
-      cluster.end(c, 'kill');
-      await cluster.restart(a);
-      await cluster.restart(b);
-      expect(await cluster.put(a, 15)).toMatch(namesC);
-      await remove(cluster, c);
+      expect((await cluster.statusOf(b)).lowestLimit?.node).toBe('c');
+      if (how === 'freezes') cluster.freeze(c);
+      else cluster.end(c, 'kill');
       expect(await cluster.put(a, 15)).toBeUndefined();
+      await cluster.wait(20_000);
+      for (const each of [a, b]) {
+        const { limits = [] } = await cluster.statusOf(each);
+        expect(limits.map(({ node }) => node).sort()).toEqual(['a', 'b']);
+      }
+      await cluster.restart(a);
+      expect(await cluster.put(a, 15)).toBeUndefined();
+    })(),
+  );
+
+  it(
+    'refuses writes if the disks of the leader and a follower fill, and still deletes',
+    story('a store', async (cluster, a, _, c) => {
+      for (const each of cluster.members) cluster.limits.set(each.id, 'disk');
+      await cluster.wait(3000);
+      for (const each of [a, c]) cluster.files.freeBytes.set(each.folder, 12 * small);
+      await cluster.wait(25_000);
+      expect(await cluster.put(a, 30)).toMatch(/is full.*on a: add disk space/);
+      await cluster.deleteAll(a);
+      expect(await cluster.put(a, 1)).toBeUndefined();
     }),
   );
 
   it(
-    'follows the disk of a follower, although the leader has its data in memory',
-    story('a store', async (cluster, a, _, c) => {
-      cluster.limits.set('c', 'disk');
+    'follows the disks of the followers, although the leader has its data in memory',
+    story('a store', async (cluster, a, b, c) => {
+      cluster.limits.set('b', 'disk').set('c', 'disk');
       await cluster.wait(3000);
+      cluster.files.freeBytes.set(b.folder, 6 * small);
       cluster.files.freeBytes.set(c.folder, 12 * small);
       await cluster.wait(25_000);
-      expect(await cluster.put(a, 30)).toMatch(/on c,.*add disk space/);
+      expect(await cluster.put(a, 30)).toMatch(/on c: add disk space/);
       const report = await cluster.run(() => clusterReport([a.address]));
-      expect(formatReport(report)).toMatch(/^c has the lowest limit: .* on disk$/m);
+      expect(formatReport(report)).toMatch(/^b has the lowest limit: .* on disk$/m);
     }),
   );
 
   it(
     'takes writes if a voter reports no limit any more, or never answers',
     story('a store', async (cluster, a, b, c) => {
-      cluster.limits.set('c', small);
+      cluster.limits.set('b', small).set('c', small);
       await cluster.wait(3000);
       cluster.limits.set('c', Infinity);
       await cluster.restart(c);
       await cluster.wait(6000);
       expect(await cluster.put(a, 15)).toBeUndefined();
       await cluster.wait(500);
-      expect(await verdict(cluster)).not.toContain('lowest limit');
+      expect(await verdict(cluster)).not.toContain('make room on c');
+      cluster.limits.delete('b');
       cluster.freeze(c);
       for (const each of [a, b]) cluster.end(each, 'kill');
       for (const each of [a, b]) cluster.start(each);

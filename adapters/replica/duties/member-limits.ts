@@ -1,7 +1,7 @@
 /**
- * Keeps the data within the lowest limit of the voters. Each status lists the limits that its node
- * knows. The leader asks all members, and each follower copies the list of its leader, so the limit
- * of a voter that is down outlasts elections and restarts of the others.
+ * Keeps the data within what a majority of the voters can hold. A voter that does not answer holds
+ * nothing, so with one of three nodes down, the data must fit on both others. The leader asks all
+ * members for their limits, and each follower copies the list of its leader.
  */
 import type { Observable } from 'rxjs';
 import {
@@ -23,6 +23,7 @@ import {
 } from 'rxjs';
 import { isMember, isVoter, sameIds, uniqueNodes } from '../../../lib/cluster-config.js';
 import type { NodeId } from '../../../lib/position.js';
+import { quorumValue } from '../../../lib/quorum.js';
 import type { Service } from '../machine.js';
 import type { NodeStatus } from '../node-status.js';
 import type { NodeView } from '../node-view.js';
@@ -41,7 +42,7 @@ const askEveryMs = 5000;
 const answerMs = 500;
 
 export class MemberLimits {
-  /** Of the other members. Null: the member reports none, as those of earlier releases do. */
+  /** Of the other members that answer. Null: one reports none, as those of earlier releases do. */
   private readonly known = new Map<NodeId, MemberLimit | null>();
   /** The voters whose first answer the writes wait for. Null until this node asks as the leader. */
   private awaited: Set<NodeId> | null = null;
@@ -77,7 +78,8 @@ export class MemberLimits {
   async refusalOf({ id, limits }: NodeStatus): Promise<string | null> {
     const limit = limits?.find(({ node }) => node === id);
     // A full cluster can exceed its limit, and must still be able to replace a node by its like.
-    const isLower = limit !== undefined && limit.maxBytes < (this.lowest?.maxBytes ?? Infinity);
+    const usualBytes = this.majorityBytes(this.capacity.ownLimit().maxBytes) || Infinity;
+    const isLower = limit !== undefined && limit.maxBytes < usualBytes;
     const bytes = isLower ? await this.capacity.bytesAgainst(limit) : 0;
     this.refusals.delete(id);
     if (!isLower || bytes <= limit.maxBytes) return null;
@@ -100,6 +102,14 @@ export class MemberLimits {
 
   private get ofVoters(): MemberLimit[] {
     return this.all.filter(({ node }) => isVoter(this.tracker.current.config, node));
+  }
+
+  /** What a majority can hold, if this node and each one that reports no limit hold `ownBytes`. */
+  private majorityBytes(ownBytes: number): number {
+    return quorumValue(this.tracker.current.config, (id) => {
+      const limit = id === this.id ? null : this.known.get(id);
+      return limit === null ? ownBytes : (limit?.maxBytes ?? 0);
+    });
   }
 
   private run(node: NodeView): Observable<never> {
@@ -141,30 +151,32 @@ export class MemberLimits {
     this.answered$.next();
   }
 
-  /** Asks now, and then regularly while the member sends messages. */
+  /** Asks now, and then regularly. After a failure, it waits for a message of the member. */
   private ask(id: NodeId, { scheduler }: NodeView): Observable<never> {
+    const message$ = this.tracker.sender$.pipe(filter((from) => from === id));
+    const retry$ = timer(answerMs, scheduler).pipe(switchMap(() => message$));
     return defer(() => statusOf(id, this.connect)).pipe(
       tap((status) => {
         if (status !== null && hasStarted(status)) this.onStatus(id, status);
+        else this.known.delete(id);
+        this.update();
         if (this.awaited?.delete(id)) this.answered$.next();
       }),
-      switchMap((status) => timer(status && hasStarted(status) ? askEveryMs : answerMs, scheduler)),
-      switchMap(() => this.tracker.sender$.pipe(filter((from) => from === id))),
+      switchMap(() => (this.known.has(id) ? timer(askEveryMs, scheduler) : retry$)),
       take(1),
       repeat(),
       ignoreElements(),
     );
   }
 
-  private onStatus(from: NodeId, { limits }: NodeStatus): void {
+  private onStatus(from: NodeId, { limits = [] }: NodeStatus): void {
     const isOfLeader = from === this.tracker.leader$.value;
-    if (isOfLeader && limits !== undefined) this.known.clear();
+    if (isOfLeader) this.known.clear();
     this.known.set(from, null);
-    for (const limit of limits ?? []) {
-      const isNewer = limit.node === from || !this.known.has(limit.node);
-      if (isNewer && limit.node !== this.id) this.known.set(limit.node, limit);
+    for (const limit of limits) {
+      const counts = isOfLeader ? limit.node !== this.id : limit.node === from;
+      if (counts) this.known.set(limit.node, limit);
     }
-    this.update();
   }
 
   private update(): void {
@@ -172,8 +184,11 @@ export class MemberLimits {
     for (const byId of [this.known, this.refusals]) {
       for (const id of byId.keys()) if (!isMember(config, id)) byId.delete(id);
     }
-    const other = lowestOf(this.ofVoters.filter(({ node }) => node !== this.id));
-    this.capacity.keepTo(other && { ...other, ownId: this.id });
+    // The own limit can change at any time, so the machine combines it with these two bounds.
+    const [heldBytes, mostBytes] = [this.majorityBytes(0), this.majorityBytes(Infinity)];
+    const others = this.ofVoters.filter(({ node }) => node !== this.id);
+    const other = lowestOf(others.filter(({ maxBytes }) => maxBytes >= mostBytes));
+    this.capacity.keepTo(other && { ...other, ownId: this.id, heldBytes });
   }
 }
 

@@ -18,9 +18,11 @@ export interface MemberLimit extends Limit {
   readonly node: NodeId;
 }
 
-/** The lowest limit among the voters other than `ownId`. */
+/** The lowest limit among the largest voters that form a majority with `ownId`. */
 export interface OtherLimit extends MemberLimit {
   readonly ownId: NodeId;
+  /** What a majority can hold without `ownId`. Default 0. */
+  readonly heldBytes?: number;
 }
 
 /** Lets a node report the limit of its machine, and lower the budget to that of another voter. */
@@ -56,9 +58,7 @@ export function smallestNode(own: Limit, other: OtherLimit | undefined): NodeId 
 
 /** Adds to a remedy where it is needed. */
 export function onNode(remedy: string, node: NodeId | undefined): string {
-  return node === undefined
-    ? remedy
-    : `make room on ${node}, which has the lowest limit: ${remedy}`;
+  return node === undefined ? remedy : `make room on ${node}: ${remedy}`;
 }
 
 /** Warns in the status of a node from 80 % on. */

@@ -12,5 +12,5 @@ export function unevenLimit(status: NodeStatus | null): MemberLimit | undefined 
 
 export function limitText({ node, maxBytes, kind }: MemberLimit): string {
   const where = kind === 'disk' ? 'on disk' : 'in memory';
-  return `${node} has the lowest limit: the data may grow to ${sizeText(maxBytes)} ${where}`;
+  return `${node} has the lowest limit: it has room for ${sizeText(maxBytes)} of data ${where}`;
 }
