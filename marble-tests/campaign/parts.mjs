@@ -97,7 +97,7 @@ export const parts = {
   },
   browser: { about: 'unit tests in a page, and slow tests of pages', jobs: restOf(20, 'browser') },
   types: {
-    about: 'the types of tests, some of which are assertions',
+    about: 'the types of all tests',
     jobs: ['npm run types:tests'],
   },
   coverage: { about: 'the tests cover 95 % of the core', jobs: ['npm run coverage'] },
