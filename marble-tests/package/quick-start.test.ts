@@ -48,7 +48,7 @@ function clone(): string {
   return folder;
 }
 
-describe('the README', { timeout: 400_000 }, () => {
+describe('the README', { timeout: sized({ gate: 400_000, campaign: 1_200_000 }) }, () => {
   let folder = '';
   let cluster: ChildProcess | null = null;
 
@@ -62,7 +62,7 @@ describe('the README', { timeout: 400_000 }, () => {
     // Deleting what npm installed takes long on a busy disk.
   }, 240_000);
 
-  it('starts three nodes, and reads a value after the leader was killed', async () => {
+  it('starts three nodes, reads a value after the leader was killed, and passes the tests', async () => {
     expect(start).toBe('npm ci && npm start');
     const line = sized({ gate: 'npm start', campaign: start });
     const running = spawn('sh', ['-c', line], { cwd: folder, detached: true, env });
@@ -71,10 +71,14 @@ describe('the README', { timeout: 400_000 }, () => {
     running.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
     await until('a leader', async () => /kill -9 \d+/.test(output), 300_000);
 
-    expect(commands.split('\n')).toHaveLength(3);
+    const [put, kill, get, ...rest] = commands.split('\n');
+    expect(rest).toEqual(['npm test']);
     const builtAt = (): number => statSync(join(folder, 'dist/lib/index.js')).mtimeMs;
     const firstBuild = builtAt();
-    expect(shell(commands, folder)).toBe('blue');
+    expect(shell([put, kill, get].join('\n'), folder)).toBe('blue');
+    // The gate runs the other quick tests as a suite of their own.
+    const test = sized({ gate: 'npm test -- lib/election.test', campaign: 'npm test' });
+    expect(shell(`unset RXRAFT_CAMPAIGN; ${test}`, folder)).toMatch(/Tests +\d+ passed/);
     expect(builtAt(), 'a command has built the package again').toBe(firstBuild);
     await until('the killed node', async () => /n\d runs again/.test(output), 30_000);
 
