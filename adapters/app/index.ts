@@ -32,7 +32,7 @@ export type {
 } from './define.js';
 export { AppError, Refused } from './errors.js';
 export type { InputIssue } from './errors.js';
-export type { AsJson } from './schema.js';
+export type { AsJson, Schema } from './schema.js';
 export { table } from './table.js';
 export type {
   Bounds,

@@ -34,6 +34,7 @@ export { ListenError, StoreError } from '../server/index.js';
 export type { ArchiveOptions } from '../key-value/index.js';
 export type { AttachOptions } from './attach.js';
 export type { CallOptions } from './call-options.js';
+export type { Api } from './client/api.js';
 export type { Change } from './live/changes.js';
 export type { AppReadOptions } from './live/logins.js';
 export type { LocalApp } from './local.js';

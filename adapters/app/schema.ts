@@ -6,6 +6,7 @@ import type { InputIssue } from './errors.js';
 import { AppError, codes, maxDetailLength } from './errors.js';
 import { textOfPath } from './json.js';
 
+/** Any Standard Schema, such as one of zod, valibot or ArkType. */
 export type Schema<Input = unknown, Output = Input> = StandardSchemaV1<Input, Output>;
 export type InputOf<S extends Schema> = StandardSchemaV1.InferInput<S>;
 export type OutputOf<S extends Schema> = StandardSchemaV1.InferOutput<S>;

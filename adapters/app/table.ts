@@ -165,7 +165,8 @@ type ChangesOf<Row> = unknown extends Row
   ? object
   : Partial<Exclude<Extract<Row, object>, readonly unknown[] | Date | Uint8Array>>;
 
-interface TablePatcher<Row> {
+/** An alias, so that a user's declarations can spell it out. They would need an interface's name. */
+type TablePatcher<Row> = {
   /**
    * Changes these top-level fields, and keeps all others as they are stored. `undefined` removes an
    * optional field. The schema checks the whole record. Throws a Refused with the code `missing` if
@@ -174,7 +175,7 @@ interface TablePatcher<Row> {
    *     db.seats.patch('A1', { isPaid: true, heldUntil: undefined });
    */
   patch(key: string, changes: ChangesOf<Row>): void;
-}
+};
 
 export type RowOf<Table extends TableDefinitions[string]> = OutputOf<Table['schema']>;
 

@@ -22,6 +22,8 @@ export {
   Overloaded,
   RequestError,
 } from '../errors.js';
+export type { DispatchOptions } from '../reducer/options.js';
+export type { ReadOptions } from '../replica/options.js';
 export { StoreError } from '../storage/store.js';
 export type { Member, Room, RoomOptions, RoomStatus, RoomStore } from './options.js';
 
