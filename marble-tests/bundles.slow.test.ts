@@ -8,6 +8,7 @@ import { gzipSync } from 'node:zlib';
 import type { BuildFailure } from 'esbuild';
 import { build } from 'esbuild';
 import { afterAll, describe, expect, it } from 'vitest';
+import { nodeOnly } from './node-only.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 
@@ -23,21 +24,6 @@ const entryPoints = new Map(
       : [[entryPoint, target.default.replace('./dist/', './').replace(/\.js$/, '.ts')] as const],
   ),
 );
-
-/** These use files, processes or servers. */
-const nodeOnly = [
-  './storage/disk',
-  './replica',
-  './key-value/node',
-  './app/node',
-  './better-auth',
-  './certificates',
-  './trace/file',
-  './network/websocket',
-  ...['level-store', 'relay', 'replica', 'trace-file', 'ws-network'].map(
-    (name) => `./adapters/${name}`,
-  ),
-];
 
 /** Bundles a module, and returns its size in bytes: minified, gzipped, without rxjs. */
 async function bytesOf(contents: string): Promise<number> {

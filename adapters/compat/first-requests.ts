@@ -9,7 +9,7 @@ import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
 import type { CommandBatch } from '../replica/recent-commands.js';
 import { commandOf } from '../replica/requests/command-log.js';
 import { plainStates, stateDecoder } from '../reducer/state/decode-state.js';
-import type { Connection } from '../rpc/node-connection.js';
+import type { Connection } from '../rpc/connection.js';
 import type { Failure, RefusalReason } from '../rpc/protocol.js';
 import { lostResult, lostResultText } from './first-codecs.js';
 import type { ChangeFault } from './first-replica.js';

@@ -5,7 +5,7 @@ import type { ClockAction, NetworkAction } from '../../lib/action.js';
 import type { ClockInput, Input, NetworkInput } from '../../lib/input.js';
 import type { NodeId } from '../../lib/position.js';
 import type { SnapshotStore } from '../codec/snapshot-store.js';
-import type { Connection } from '../rpc/node-connection.js';
+import type { Connection } from '../rpc/connection.js';
 import type { Failure } from '../rpc/protocol.js';
 import type { SnapshotPolicy, StateMachineLimits } from '../state-machine/options.js';
 import type { CommandReader, Store } from '../storage/store.js';

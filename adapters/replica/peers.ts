@@ -1,7 +1,7 @@
 /** Asks other nodes, outside of the Raft protocol. */
 import { uniqueNodes } from '../../lib/cluster-config.js';
 import type { NodeId } from '../../lib/position.js';
-import type { Connection } from '../rpc/node-connection.js';
+import type { Connection } from '../rpc/connection.js';
 import type { Members } from './formats.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
 import type { ReplicaStatus } from './status.js';

@@ -124,6 +124,25 @@ export interface ConnectionOptions {
   readonly onEnd?: (error: ConnectionLost) => void;
 }
 
+export interface Connection<Request, Answer extends Typed> {
+  readonly address: string;
+  readonly isOpen: boolean;
+  /**
+   * Requests can overlap. If it rejects, the outcome is unknown, except for a ConnectionLost with
+   * `wasSent` false. `who`: the client for which this node forwards the request.
+   */
+  ask(request: Request, who?: Identity): Promise<Answer | Failure>;
+  /**
+   * All answers to a request that has many. Errors with ConnectionLost. The node keeps sending
+   * answers after an unsubscribe, until the connection is closed.
+   *
+   *     answers         --a--b-----c--#
+   */
+  answers(request: Request): Observable<Answer | Failure>;
+  /** Pending requests reject with a ConnectionLost of this cause. */
+  close(cause?: string): void;
+}
+
 /**
  * `denied`: the node does not admit this client. `silent`: it did not react in time. `tooLarge`: it
  * reads no frame above `maxFrameBytes`.

@@ -32,7 +32,7 @@ import {
 } from '../state-machine/state-machine.js';
 import { errorMessage, StateFull } from '../errors.js';
 import type { Identity } from './identity.js';
-import type { Connection } from './node-connection.js';
+import type { Connection } from './connection.js';
 import type { Failure, Protocol, Typed } from './protocol.js';
 import { finalAnswer, lostOutcome } from './retry.js';
 

@@ -1,11 +1,9 @@
 /** Connects a Node process to a node: for the command line, and for other nodes. */
-import type { Observable } from 'rxjs';
 import { openSocket } from '../network/websocket/connection.js';
 import type { DialTls } from '../network/websocket/options.js';
-import type { ConnectionOptions, Dialer } from './connection.js';
+import type { Connection, ConnectionOptions, Dialer } from './connection.js';
 import { SocketConnection } from './connection.js';
-import type { Identity } from './identity.js';
-import type { Failure, Protocol, Typed } from './protocol.js';
+import type { Protocol, Typed } from './protocol.js';
 import { clientPath, clientQuery } from './protocol.js';
 
 export interface ConnectOptions extends ConnectionOptions {
@@ -13,25 +11,6 @@ export interface ConnectOptions extends ConnectionOptions {
   readonly cluster?: string;
   /** Default: the connection is not encrypted. */
   readonly tls?: DialTls | undefined;
-}
-
-export interface Connection<Request, Answer extends Typed> {
-  readonly address: string;
-  readonly isOpen: boolean;
-  /**
-   * Requests can overlap. If it rejects, the outcome is unknown, except for a ConnectionLost with
-   * `wasSent` false. `who`: the client for which this node forwards the request.
-   */
-  ask(request: Request, who?: Identity): Promise<Answer | Failure>;
-  /**
-   * All answers to a request that has many. Errors with ConnectionLost. The node keeps sending
-   * answers after an unsubscribe, until the connection is closed.
-   *
-   *     answers         --a--b-----c--#
-   */
-  answers(request: Request): Observable<Answer | Failure>;
-  /** Pending requests reject with a ConnectionLost of this cause. */
-  close(cause?: string): void;
 }
 
 /** For addresses of the form `host:port`. */

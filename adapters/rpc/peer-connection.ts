@@ -9,7 +9,7 @@ import { observablePromise, promiseOf } from '../clock/virtual-time.js';
 import { ConnectionLost, errorMessage } from '../errors.js';
 import type { PeerStream, PeerStreams } from '../network/channel/streams.js';
 import type { OnAnswer } from './forwarding.js';
-import type { Connection } from './node-connection.js';
+import type { Connection } from './connection.js';
 import type { Failure, Protocol, Typed } from './protocol.js';
 import { batchesOf, decodeRequests, encodeAnswer, encodeBatch, overloadIn } from './protocol.js';
 import { RefusalOrder } from './refusal-order.js';

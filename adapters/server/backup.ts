@@ -17,7 +17,7 @@ import type { DialTls } from '../network/websocket/options.js';
 import type { Pieces } from '../replica/machine.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
-import type { Connection } from '../rpc/node-connection.js';
+import type { Connection } from '../rpc/connection.js';
 import { connect } from '../rpc/node-connection.js';
 import type { Failure } from '../rpc/protocol.js';
 import { isFailure } from '../rpc/protocol.js';

@@ -10,7 +10,7 @@ import type { Failure } from '../rpc/protocol.js';
 import { askNode, askStatus } from './ask-node.js';
 import { verdictOf } from './monitoring/verdict.js';
 import type { Security } from './security/security.js';
-import type { Connection } from '../rpc/node-connection.js';
+import type { Connection } from '../rpc/connection.js';
 import type { HostOptions } from './options.js';
 
 /** Members that need longer count as unreachable: many probes wait only a second for a reply. */

@@ -32,7 +32,7 @@ import type { ReplicaNode, StartedNode } from '../replica/replica-node.js';
 import type { Store } from '../storage/store.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
-import type { Connection } from '../rpc/node-connection.js';
+import type { Connection } from '../rpc/connection.js';
 import { decodeAnswer, decodeRequests, encodeAnswer, encodeRequest } from '../rpc/protocol.js';
 import { MemoryDisk, memoryStore } from '../storage/memory-store.js';
 

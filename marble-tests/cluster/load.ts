@@ -4,7 +4,7 @@ import type { Answer, Request } from '../../adapters/key-value/protocol.js';
 import { toNodeRequest, toStoreAnswer } from '../../adapters/key-value/protocol.js';
 import type { NodeAnswer, NodeRequest } from '../../adapters/replica/protocol.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import type { Connection } from '../../adapters/rpc/node-connection.js';
+import type { Connection } from '../../adapters/rpc/connection.js';
 import { connect } from '../../adapters/rpc/node-connection.js';
 import type { Condition } from '../../adapters/store/commands.js';
 import { until } from './cluster.js';

@@ -13,6 +13,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
+import { nodeOnly } from '../node-only.js';
 import { sized } from '../search.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -126,12 +127,17 @@ describe('the package', () => {
 });
 
 describe('the declarations', () => {
-  it('compile without skipLibCheck and without further types', () => {
+  it.each([
+    // The declarations of Better Auth itself import bun:sqlite, and so need skipLibCheck.
+    { about: 'with the types of Node alone', types: ['node'], omitted: ['./better-auth'] },
+    { about: 'for browsers without the types of Node', types: [], omitted: nodeOnly },
+  ])('compile without skipLibCheck, $about', ({ types, omitted }) => {
     const folder = mkdtempSync(join(tmpdir(), 'rxraft-declarations-'));
     const { dependencies, peerDependencies, exports } = manifest;
     const modules = Object.keys({ ...dependencies, ...peerDependencies });
+    const nodeTypes = ['@types/node', 'undici-types'];
     mkdirSync(join(folder, 'node_modules/rxraft'), { recursive: true });
-    for (const name of [...modules, 'abstract-level']) {
+    for (const name of [...modules, 'abstract-level', ...(types.length > 0 ? nodeTypes : [])]) {
       const link = join(folder, 'node_modules', name);
       mkdirSync(dirname(link), { recursive: true });
       symlinkSync(join(root, 'node_modules', name), link);
@@ -139,13 +145,14 @@ describe('the declarations', () => {
     for (const name of ['dist', 'package.json']) {
       symlinkSync(join(root, name), join(folder, 'node_modules/rxraft', name));
     }
-    // The declarations of Better Auth itself import bun:sqlite, and so need skipLibCheck.
-    const names = Object.keys(exports).filter((path) => !/\.json|better-auth/.test(path));
+    const names = Object.keys(exports).filter(
+      (path) => ![...omitted, './package.json'].includes(path),
+    );
     const lines = names.map((path, at) => `export * as d${at} from 'rxraft${path.slice(1)}';`);
-    const program = join(folder, 'program.mts');
-    writeFileSync(program, lines.join('\n'));
-    const options = '--ignoreConfig --strict --noEmit --preserveSymlinks --types node';
-    run('tsc', ...options.split(' '), '--module', 'nodenext', '--target', 'es2022', program);
+    writeFileSync(join(folder, 'program.mts'), lines.join('\n'));
+    const compilerOptions = { types, module: 'nodenext', target: 'es2022' };
+    writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
+    expect(run('tsc', '-p', folder, '--strict', '--noEmit', '--preserveSymlinks')).toBe('');
     rmSync(folder, { recursive: true });
   });
 

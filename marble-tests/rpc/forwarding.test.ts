@@ -22,7 +22,7 @@ import type { Answer } from './answers.js';
 import { resultOf, valueReply } from './answers.js';
 import type { Forwarding } from '../../adapters/rpc/forwarding.js';
 import { forwarding } from '../../adapters/rpc/forwarding.js';
-import type { Connection } from '../../adapters/rpc/node-connection.js';
+import type { Connection } from '../../adapters/rpc/connection.js';
 
 const key = new Uint8Array(Buffer.from('color'));
 const value = new Uint8Array(Buffer.from('blue'));

@@ -25,7 +25,8 @@ import type { NodeAnswer, NodeRequest } from '../../adapters/replica/protocol.js
 import { maxQueryBytes, nodeProtocol } from '../../adapters/replica/protocol.js';
 import type { Answer } from './answers.js';
 import { resultOf, valueReply, watchReply } from './answers.js';
-import type { Connection, ConnectOptions } from '../../adapters/rpc/node-connection.js';
+import type { Connection } from '../../adapters/rpc/connection.js';
+import type { ConnectOptions } from '../../adapters/rpc/node-connection.js';
 import { connect } from '../../adapters/rpc/node-connection.js';
 import type { Identity } from '../../adapters/rpc/identity.js';
 import { encodeIdentity } from '../../adapters/rpc/identity.js';

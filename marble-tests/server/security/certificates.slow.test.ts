@@ -27,7 +27,7 @@ import type { DialTls } from '../../../adapters/network/websocket/options.js';
 import type { NodeAnswer, NodeRequest } from '../../../adapters/replica/protocol.js';
 import { nodeProtocol } from '../../../adapters/replica/protocol.js';
 import type { Identity } from '../../../adapters/rpc/identity.js';
-import type { Connection } from '../../../adapters/rpc/node-connection.js';
+import type { Connection } from '../../../adapters/rpc/connection.js';
 import { connect } from '../../../adapters/rpc/node-connection.js';
 import type { Failure } from '../../../adapters/rpc/protocol.js';
 import { Certificates } from '../../../adapters/server/security/certificates.js';

@@ -1,0 +1,14 @@
+/** The import paths that use files, processes or servers. All others are also for browsers. */
+export const nodeOnly: readonly string[] = [
+  './storage/disk',
+  './replica',
+  './key-value/node',
+  './app/node',
+  './better-auth',
+  './certificates',
+  './trace/file',
+  './network/websocket',
+  ...['level-store', 'relay', 'replica', 'trace-file', 'ws-network'].map(
+    (name) => `./adapters/${name}`,
+  ),
+];
