@@ -22,6 +22,7 @@ export type {
   GroupedApp,
   Guardable,
   GuardableQuery,
+  Kind as ProcedureKind,
   Paging,
   Procedure,
   QueryContext,
@@ -32,7 +33,7 @@ export type {
 } from './define.js';
 export { AppError, Refused } from './errors.js';
 export type { InputIssue } from './errors.js';
-export type { AsJson, Schema } from './schema.js';
+export type { AsJson, InputOf, OutputOf, Schema } from './schema.js';
 export { table } from './table.js';
 export type {
   Bounds,
@@ -43,6 +44,7 @@ export type {
   Page,
   PageRequest,
   ReadOnlyDatabase,
+  RowOf,
   Selection,
   TableDefinition,
   TableReader,

@@ -15,9 +15,10 @@ export { ConfigError } from '../../lib/config.js';
 export { ListenError } from '../server/listen.js';
 export { StoreError } from '../storage/store.js';
 export type { Listing, WatchEvent } from './client-types.js';
-export type { Entry, Lease, Page, TransactionResult } from './typed-transactions.js';
+export type { Entry, Lease, TransactionResult } from './typed-transactions.js';
 export type { KeyValueNode } from './local.js';
 export type { ArchiveOptions } from '../archive/options.js';
+export type { ReplicaStatus } from '../replica/status.js';
 export type { StoreNodeOptions } from './options.js';
 
 /**

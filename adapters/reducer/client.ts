@@ -24,6 +24,8 @@ export type { Outcome } from '../errors.js';
 export type { ReplicaCodecs } from './codecs.js';
 export type { Observed, ObserveOptions, ObserverStatus } from './observe.js';
 export { observe } from './observe.js';
+export type { DispatchOptions } from './options.js';
+export type { Select } from './select.js';
 
 export interface ClientOptions<Command, Result> extends RpcClientOptions {
   /** The codecs of the nodes. */

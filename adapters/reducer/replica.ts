@@ -23,6 +23,7 @@ export type { ReplicaStatus } from '../replica/status.js';
 export type { ReadOptions } from '../replica/options.js';
 export type { DispatchOptions, Replica } from './options.js';
 export type { ClientRequest, ReplicaOptions } from './host.js';
+export type { Select } from './select.js';
 export { fromRedux } from './from-redux.js';
 export type { PreviousReducer, VersionedReducer } from './state/versions.js';
 export type { CommandPosition, Reducer } from '../state-machine/options.js';

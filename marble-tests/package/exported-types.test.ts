@@ -1,10 +1,10 @@
 /** A user's library, compiled with `declaration`, must be able to name each type that it infers. */
-import { spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { expect, it } from 'vitest';
-import { newFolder } from '../storage/disk/history.js';
+import ts from 'typescript';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 
@@ -180,9 +180,9 @@ const modules = {
   ...{ replica, client, room, keyValue, keyValueNode, fixtures },
 };
 
-/** Each module is a program of its own, because the compiler finds names in any loaded file. */
-it.each(Object.keys(modules))('the module "%s" can export its values', (name) => {
-  const folder = newFolder();
+const folder = mkdtempSync(join(tmpdir(), 'rxraft-exported-'));
+
+beforeAll(() => {
   mkdirSync(join(folder, 'node_modules/rxraft'), { recursive: true });
   for (const name of readdirSync(join(root, 'node_modules'))) {
     symlinkSync(join(root, 'node_modules', name), join(folder, 'node_modules', name));
@@ -193,11 +193,26 @@ it.each(Object.keys(modules))('the module "%s" can export its values', (name) =>
   for (const [name, text] of Object.entries(modules)) {
     writeFileSync(join(folder, `${name}.mts`), text);
   }
-  const options = '--strict --declaration --skipLibCheck --preserveSymlinks --module nodenext';
-  const { status, stdout } = spawnSync(
-    join(root, 'node_modules/.bin/tsc'),
-    [...options.split(' '), `${name}.mts`],
-    { cwd: folder, encoding: 'utf8' },
-  );
-  expect({ status, stdout }).toEqual({ status: 0, stdout: '' });
+});
+
+afterAll(() => rmSync(folder, { recursive: true }));
+
+/** For TypeScript 6, which needs more names than 7: it writes a type for each destructured value. */
+const options: ts.CompilerOptions = {
+  strict: true,
+  declaration: true,
+  skipLibCheck: true,
+  preserveSymlinks: true,
+  module: ts.ModuleKind.NodeNext,
+  types: [],
+};
+
+/** Each module is a program of its own, because the compiler finds names in any loaded file. */
+it.each(Object.keys(modules))('the module "%s" can export its values', (name) => {
+  const file = join(folder, `${name}.mts`);
+  const program = ts.createProgram([file], options);
+  const faults = ts.getPreEmitDiagnostics(program, program.getSourceFile(file));
+  expect(
+    faults.map(({ messageText }) => ts.flattenDiagnosticMessageText(messageText, ' ')),
+  ).toEqual([]);
 });
