@@ -32,7 +32,7 @@ import { watchdogOf } from './watchdog.js';
 export { ConfigError } from '../../lib/config.js';
 export { ListenError, StoreError } from '../server/index.js';
 export type { ArchiveOptions } from '../key-value/index.js';
-export type { ReplicaStatus } from '../replica/status.js';
+export type { ReplicaStatus } from '../replica/index.js';
 export type { AttachOptions } from './attach.js';
 export type { CallOptions } from './call-options.js';
 export type { Api } from './client/api.js';

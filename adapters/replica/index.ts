@@ -18,6 +18,7 @@ export { isCount, randomInteger, validateRequestId } from './requests/command-lo
 export type { Limit, OtherLimit } from './state/budget.js';
 export { budgetNotice, onNode, remedyFor, smallestNode } from './state/budget.js';
 export type { Loader, Pause } from './state/loader.js';
+export type { ReplicaStatus } from './status.js';
 export { digestOf } from './state/sessions.js';
 export type { ErrorText, Figures, ProcedureFigures } from './procedure-figures.js';
 export { sumOfFigures } from './procedure-figures.js';
