@@ -202,6 +202,23 @@ describe('the items of a list with unknown fields', () => {
   });
 
   it.each([
+    ['alone', {}],
+    ['beside an unknown field', { junk: 1 }],
+  ])('keep their own if an optional field tells two apart, %s', async (_, more) => {
+    const Line = z.object({ text: z.string(), id: z.number().optional() });
+    const lines = z.array(Line).transform((all) => all.sort((x, y) => (y.id ?? 0) - (x.id ?? 0)));
+    const found = await after(z.object({ items: lines }), { items: [a] }, (rows, { items }) =>
+      rows.set('k', { items: [...items, { text: 'a', id: 1, ...more }] }),
+    );
+    expect(found).toEqual({ items: [{ text: 'a', id: 1 }, a] });
+  });
+
+  it('keep their own while the schema fills in a field, and sorts', async () => {
+    const found = await write(byText, 'm:ann', [{ text: 'm', by: 'ann' } as Item, { text: 'l' }]);
+    expect(found).toEqual({ items: itemsOf('l,m:ann') });
+  });
+
+  it.each([
     ['changes and moves one', byText, 'm:ann,p', itemsOf('p, a:ann')],
     ['keeps one of two that look equal', unique, 'a:ann', itemsOf('a:ann,a')],
     ['turns one into another', next, 'a1,a2:ann', itemsOf('a1,a2:ann')],

@@ -14,7 +14,7 @@ import { toKey } from '../../store/index.js';
 import type { Schema } from '../schema.js';
 import { parse } from '../schema.js';
 import { plainValues } from '../users.js';
-import { sourcesOf } from './moved-items.js';
+import { sortedCopy, sourcesOf } from './moved-items.js';
 import { copyOf, countPaths, fieldOf, hasFields, isSameRow, nestedFields } from './rows.js';
 import { withoutUndeclared } from './strict-schemas.js';
 
@@ -67,17 +67,15 @@ export class UnknownFields {
   }
 
   /**
-   * Restores items by their positions. A schema that moves items changes the length or at least two
-   * positions, and then an item gets the unknown fields of the given item that equals it. The write
-   * fails if that does not show where such a field belongs.
+   * Restores items by their positions. If the schema may have moved them, an item gets the unknown
+   * fields of the given item that equals it. The write fails if that does not show where such a
+   * field belongs.
    */
   private restoreList(given: unknown[], output: unknown[], path: string): unknown[] {
     const restoreFrom = (sources: readonly unknown[]): unknown[] =>
       output.map((item, at) => this.restorePart(sources[at], item, `${path}[]`));
     const hasAllItems = given.length === output.length;
-    if (hasAllItems && given.filter((item, at) => this.isChanged(item, output[at])).length < 2) {
-      return restoreFrom(given);
-    }
+    if (hasAllItems && this.isInPlace(given, output)) return restoreFrom(given);
     if (!output.some(isContainer)) return output;
     const [before, after] = [countPaths(given), countPaths(output)];
     const unknownIn = (items: unknown[]): string | undefined =>
@@ -87,7 +85,12 @@ export class UnknownFields {
       })?.[0];
     const unknown = unknownIn(given);
     if (unknown === undefined) return output;
-    const places = sourcesOf(given, output, (item, made) => !this.isChanged(item, made));
+    const isUnknown = (below: string, field: string, value: unknown): boolean =>
+      !after.has(below) && this.isStored(field, value);
+    const places = sourcesOf(given, output, {
+      keyOf: (item) => textOf(sortedCopy(item, isUnknown)),
+      isSource: (item, made) => !this.isChanged(item, made),
+    });
     // A changed item may be one that has an unknown field, or may have become equal to one.
     const isSure = (found: readonly number[]): boolean =>
       !found.includes(-1) ||
@@ -96,6 +99,20 @@ export class UnknownFields {
     throw this.toError(
       `the schema changes or merges the items of a list, so it can't keep the unknown field ` +
         `${path}${unknown}. Declare the field, leave it out, or change the list before the write`,
+    );
+  }
+
+  /** A move changes two positions, but at one of them it may look like an added field. */
+  private isInPlace(given: unknown[], output: unknown[]): boolean {
+    const [changed, ...more] = [...given.keys()].filter((at) =>
+      this.isChanged(given[at], output[at]),
+    );
+    if (changed === undefined || more.length > 0) return changed === undefined;
+    return !given.some(
+      (item, at) =>
+        mayHaveMore(output[at], item) &&
+        !this.isChanged(item, output[changed]) &&
+        !isSameRow(output[at], output[changed]),
     );
   }
 
