@@ -137,6 +137,19 @@ describe('an app that has names of the login', () => {
     expect(await countedPaths(logins)).toEqual([]);
   });
 
+  it('can log in while records of its own are left in auth.rateLimit', async () => {
+    const logins = await startLogins({ rateLimit }, quick);
+    const { cluster } = logins;
+    await cluster.stop();
+    const { app, command } = defineApp({ user, tables: { 'auth.rateLimit': table(z.any()) } });
+    const own = app({ fill: command.internal(({ db }) => db['auth.rateLimit'].set('ann', 3)) });
+    const [node] = cluster.ids.map((id) => cluster.start(id, own as never));
+    await (node as never as AppNode<typeof own>).command.fill();
+    const signIn = await restart(logins);
+    for (const status of [401, 401, 401, 429]) expect(await signIn()).toBe(status);
+    expect(await cluster.node('a').read((db) => tableOf(db, 'rateLimit').get('ann'))).toBe(3);
+  });
+
   it.each(['auth.rateLimit', 'auth.user'])('can log in after it has dropped %s', async (name) => {
     const logins = await startLogins({ rateLimit }, quick);
     const { cluster } = logins;

@@ -158,9 +158,10 @@ function countInTable(db: object, tried: Try, now: number): number {
   table.set(id, { id, key: tried.key, ...incremented(counter, tried, now) });
   const counters = table.count();
   for (let swept = 0; swept < maxSweptPerTry; swept += 1) {
-    const oldest = byIndex(table, ['lastRequest']).first() as (Row & Counter) | undefined;
-    if (oldest === undefined || isKept(oldest, counters - swept, now)) break;
-    table.delete(oldest.id);
+    // The range leaves out the records of an app that once had a table of this name.
+    const [oldest] = byIndex(table, ['lastRequest']).range({ gte: -Infinity }).take(1).entries();
+    if (oldest === undefined || isKept(oldest[1] as Row & Counter, counters - swept, now)) break;
+    table.delete(oldest[0]);
   }
   return 0;
 }
