@@ -33,6 +33,7 @@ it('uses each input as it was at the call, and warns if it has changed since', a
   const found$ = api.query.find(form);
   const list = paged(api.query.list, form);
   const preloaded = preload(api.query.find, form);
+  void api.query.find({ prefix: 'a' });
   form.prefix = 'b';
   await cluster.settle(added);
   const values = [seen(found$), seen(list.state$)];

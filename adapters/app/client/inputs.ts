@@ -40,10 +40,13 @@ export function warnIfChanged(client: object, name: string, input: unknown, sent
 /** An error makes a template render, and so call its query again. This pause ends that loop. */
 const retryPauseMs = 250;
 
+/** A template may pass a new object at each render. */
+const maxKeptInputs = 16;
+
 /** The calls of a query with one input. */
 interface EqualCalls {
-  /** The object of the last call. */
-  input: unknown;
+  /** The objects of the first calls, and that of the last one. */
+  readonly inputs: unknown[];
   /** Its Observable replaces one that has failed, and has had no value yet. */
   isRetry: boolean;
   /** From then on, a call gets a new Observable. */
@@ -67,7 +70,7 @@ export function stableQuery(client: { screen: Screen }, name: string, query: Que
       }),
     );
     return defer(() => {
-      warnIfChanged(client, name, calls.input, sent);
+      for (const input of calls.inputs) warnIfChanged(client, name, input, sent);
       return value$;
     });
   };
@@ -77,14 +80,19 @@ export function stableQuery(client: { screen: Screen }, name: string, query: Que
     const held$ = known.get(key)?.deref();
     const earlier = held$ && callsOf.get(held$);
     if (earlier && client.screen.now() < earlier.retryAt) {
-      earlier.input = input;
+      const { inputs } = earlier;
+      if (!inputs.includes(input)) inputs[Math.min(inputs.length, maxKeptInputs - 1)] = input;
       return held$;
     }
     if (known.size >= sweepAt) {
       for (const [each, reference] of known) if (!reference.deref()) known.delete(each);
       sweepAt = 2 * known.size;
     }
-    const calls: EqualCalls = { input, isRetry: earlier !== undefined, retryAt: Infinity };
+    const calls: EqualCalls = {
+      inputs: [input],
+      isRetry: earlier !== undefined,
+      retryAt: Infinity,
+    };
     const value$ = sent instanceof AppError ? throwError(() => sent) : open(sent, calls);
     known.set(key, new WeakRef(value$));
     callsOf.set(value$, calls);

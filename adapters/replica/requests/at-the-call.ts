@@ -37,7 +37,9 @@ function outcomeOf<T>(build: () => T): { request: T } | { request?: never; error
 function isSame(a: unknown, b: unknown): boolean {
   if (typeof a !== 'object' || typeof b !== 'object' || !a || !b) return Object.is(a, b);
   if (a instanceof Uint8Array && b instanceof Uint8Array) {
-    return a.length === b.length && a.every((byte, at) => byte === b[at]);
+    // A loop is several times as fast as `every`.
+    for (let at = 0; at < a.length; at += 1) if (a[at] !== b[at]) return false;
+    return a.length === b.length;
   }
   const [own, other] = [Object.entries(a), Object.entries(b)];
   return (
