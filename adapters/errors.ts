@@ -243,7 +243,7 @@ export class ConnectionLost extends Error {
   }
 }
 
-/** The warning for an Observable whose arguments have changed between its call and a subscription. */
+/** The warning for arguments that have changed between a call and a subscription. */
 export function changedArguments(name: string): string {
   return (
     `an argument of ${name} has changed since the call, and this subscription uses its earlier ` +

@@ -165,7 +165,7 @@ type ChangesOf<Row> = unknown extends Row
   ? object
   : Partial<Exclude<Extract<Row, object>, readonly unknown[] | Date | Uint8Array>>;
 
-/** An alias, so that a user's declarations can spell it out. They would need an interface's name. */
+/** An alias, which a user's declarations can spell out. An interface would need a public name. */
 type TablePatcher<Row> = {
   /**
    * Changes these top-level fields, and keeps all others as they are stored. `undefined` removes an

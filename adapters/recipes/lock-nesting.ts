@@ -59,8 +59,8 @@ export function warnOfNestedWait(node: Node, call: Call): MonoTypeOperatorFuncti
 function waitFor(node: Node, holder: Holder): Observable<never> {
   const warnOnce = (): void => {
     const warn = warningHandlers.get(node.status$) ?? console.warn;
-    const text = `a call of the lock ${holder.name} has waited ${warnAfterMs / 1000} s for one holder`;
-    if (!holder.hasWarned) warn(`${text} on its own node. ${advice}`);
+    const text = `a call of the lock ${holder.name} has waited ${warnAfterMs / 1000} s`;
+    if (!holder.hasWarned) warn(`${text} for one holder on its own node. ${advice}`);
     holder.hasWarned = true;
   };
   return timer(warnAfterMs, upkeepOf(node)).pipe(

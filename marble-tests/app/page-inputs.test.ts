@@ -96,8 +96,11 @@ it('gives a new Observable after an error, but lets no template loop', async () 
     const next$ = api.query.need('a');
     if (next$ === source$) return;
     source$ = next$;
-    const show = (text: string): void => void (shown.push(text), render());
-    next$.subscribe({ next: show, error: ({ code }: Refused) => show(code) });
+    const show = (text: string): void => {
+      shown.push(text);
+      render();
+    };
+    next$.subscribe({ next: show, error: (error: unknown) => show((error as Refused).code) });
   };
   render();
   await cluster.pass(5000);

@@ -74,7 +74,7 @@ async function startNodes() {
     const options = { id, nodes: { a, b, c }, folder: newFolder(), timeoutMs: 20_000 };
     const text = server
       .replace('3000', new URL(baseURL).port)
-      .replace('(plans)', `(plans, ${JSON.stringify(options)})`)
+      .replace(/\(plans, {.*}\)/, `(plans, ${JSON.stringify(options)})`)
       .replace('...login.options,', `$& baseURL: '${baseURL}',`)
       .replace('attach(server, {', `$& origins: ${JSON.stringify(origins)},`);
     type Started = { node: { stop: () => Promise<void> }; server: Server };

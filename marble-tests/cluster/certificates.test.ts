@@ -61,7 +61,8 @@ it('the commands of the manual start a cluster in which each client has its righ
     return new Run([...(args ?? []), '--tokens', 'tokens', '--audit', auditFile(at)], { folder });
   });
   await Promise.all(nodes.map((node) => node.waitForOutput(/leads|follows/)));
-  expect(await runBlock('rxraft status')).toMatch(/^Healthy: /m);
+  // On a busy machine, the status may first report a slow disk.
+  await expect.poll(() => runBlock('rxraft status')).toMatch(/^Healthy: /m);
   expect(await runBlock('prometheus=metrics')).toContain('# HELP rxraft_');
   await runBlock('web=write');
 

@@ -60,6 +60,8 @@ export class AppWorkload implements Workload {
   /** False: other faults may take two leaders while sound code is announced. */
   hasOnlyBadCode = false;
   authenticateMs = 0;
+  /** Whether this attempt of a mail kills its process. */
+  crashesIn: (ticket: string) => boolean = () => false;
   /** Of the nodes that start from now on. */
   migrations: Readonly<Record<string, Behavior>> = {};
   /** The pages with a long timeout. */
@@ -284,6 +286,7 @@ export class AppWorkload implements Workload {
     this.mails.set(ticket, mail);
     this.hold(this.model.mails.has(ticket), `a task runs for ${ticket}, which is not committed`);
     this.hold(mail.key === key, `the task for ${ticket} has a second idempotency key`);
+    if (this.crashesIn(ticket)) this.behave(ticket, 'crash');
     await system.delay(random.below(200));
     if (random.chance(0.2)) throw new Error('mail is down');
     mail.isSent = true;

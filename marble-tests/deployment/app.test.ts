@@ -1,8 +1,10 @@
 /** An app and its pages in a simulated deployment. */
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { shuffleDuties } from '../replica/shuffled-duties.js';
 import { appScenarios, simulateSeats } from './app-scenarios.js';
-import { Cluster } from './cluster.js';
+import { AppWorkload } from './app-workload.js';
+import type { WorkloadCluster } from './workload.js';
+import { simulateWorkload } from './workload.js';
 import { inCampaign, isCampaign, seeds } from '../search.js';
 
 vi.mock('../../adapters/storage/disk/sqlite-file.js', () => import('./page-file.js'));
@@ -19,13 +21,18 @@ describe.each(seeds)('an app with seed %i', (seed) => {
   });
 });
 
-// This seed interrupts five attempts of one task. A change of the timing may need another one.
 it('sends a mail whose task pauses after five lost leaders', async () => {
-  const note = vi.spyOn(Cluster.prototype, 'note');
-  onTestFinished(() => note.mockRestore());
-  await simulateSeats('faults of the only file', 778397710);
-  const lines = note.mock.calls.flat();
-  expect(lines).toContainEqual(expect.stringMatching(/task mail .*leader was lost/));
+  let errors: readonly string[] = [];
+  const loseLeaders = async (cluster: WorkloadCluster<AppWorkload>): Promise<void> => {
+    const { workload } = cluster;
+    let first: string | undefined;
+    workload.crashesIn = (ticket) => ticket === (first ??= ticket) && workload.runs.length < 5;
+    await cluster.until('the task pauses', () => workload.errors.length > 0);
+    errors = workload.errors;
+  };
+  const plan = { faults: { loseLeaders }, nodes: 1 };
+  await simulateWorkload((cluster) => new AppWorkload(cluster), 1, 0, plan);
+  expect(errors).toContainEqual(expect.stringMatching(/task mail .*leader was lost/));
 });
 
 describe.each(inCampaign(...seeds))('an app with seed %i', (seed) => {

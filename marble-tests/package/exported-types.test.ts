@@ -46,7 +46,9 @@ const model = `
 import { cron, defineApp, Refused, table, triggerState } from 'rxraft/app';
 import type { ContextOf } from 'rxraft/app';
 import { z } from 'zod';
-export const Card = z.object({ rank: z.number().optional(), at: z.date(), tags: z.string().array() });
+export const Card = z.object({
+  rank: z.number().optional(), at: z.date(), tags: z.string().array(),
+});
 export const tables = {
   roles: table(z.string(), { secret: true }),
   cards: table(Card, { indexes: { byRank: ['rank', 'at'], byTag: [{ each: 'tags' }] } }),
@@ -58,11 +60,13 @@ export const member = ({ db, user }: ContextOf<typeof query>, { board }: { board
   if (db.roles.get(user.id) !== board) throw new Refused('forbidden');
   return { role: 'member' };
 };
-export const [onBoard, inBoard, atBoard] = [command.use(member), query.use(member), presence.use(member)];
+export const [onBoard, inBoard, atBoard] =
+  [command.use(member), query.use(member), presence.use(member)];
 export const [internal, shared, logged] = [command.internal, inBoard.shared, query.use(() => {})];
 export const maybe = query.use(({ user }) => (user.id ? { isKnown: true } : undefined));
 const Board = z.object({ board: z.string() });
-export const add = onBoard(Board.extend({ card: Card }), ({ db }, { card }) => db.cards.set('k', card));
+export const add = onBoard(Board.extend({ card: Card }), ({ db }, { card }) =>
+  db.cards.set('k', card));
 export const get = query(z.string().optional(), ({ db }, key = '') => db.ranked.get(key));
 export const list = shared(Board, ({ db, page }) => db.cards.byRank(1).page(page));
 export const here = atBoard('roles', Board, ({ role }) => role);
@@ -81,7 +85,8 @@ const login = `
 import { organization } from 'better-auth/plugins';
 import { defineLogin } from 'rxraft/better-auth';
 import { flat } from './model.mjs';
-export const login = defineLogin({ emailAndPassword: { enabled: true }, plugins: [organization()] });
+export const login =
+  defineLogin({ emailAndPassword: { enabled: true }, plugins: [organization()] });
 export const program = login.addTo(flat);
 export const { authenticate, database, tables, userById } = login;
 export const membersOf = (db: object) => login.tables(db).member;
@@ -197,7 +202,7 @@ beforeAll(() => {
 
 afterAll(() => rmSync(folder, { recursive: true }));
 
-/** For TypeScript 6, which needs more names than 7: it writes a type for each destructured value. */
+/** TypeScript 6 needs more names than 7: it writes a type for each destructured value. */
 const options: ts.CompilerOptions = {
   strict: true,
   declaration: true,

@@ -26,7 +26,7 @@ it('signs up, serves a page, and ends it at the logout', async () => {
   vi.stubEnv('BETTER_AUTH_URL', origin);
   const text = server
     .replace('3000', new URL(origin).port)
-    .replace('(team)', `(team, ${JSON.stringify({ listen, folder: newFolder() })})`);
+    .replace('(team, {', `$& ...${JSON.stringify({ listen, folder: newFolder() })},`);
   const started = await guide.start<{ node: { stop: () => Promise<void> }; server: Server }>(
     text,
     'started',

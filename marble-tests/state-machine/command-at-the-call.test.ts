@@ -1,6 +1,6 @@
 /** A command is what it was at the call, whatever the caller does with its objects afterwards. */
 import { firstValueFrom, NEVER, VirtualTimeScheduler } from 'rxjs';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { byteCodec } from '../../adapters/codec/values.js';
 import type { StateMachineOptions } from '../../adapters/state-machine/state-machine.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
@@ -85,8 +85,9 @@ it('a replica warns once if the command of a kept dispatch$ has changed', async 
 });
 
 it('a key-value store warns of each kind of kept write whose arguments have changed', async () => {
-  const onWarning = vi.fn();
-  const store = new KeyValueCluster({ onWarning }).node('a');
+  const onWarning = vi.spyOn(console, 'warn').mockReturnValue();
+  onTestFinished(() => onWarning.mockRestore());
+  const store = new KeyValueCluster().node('a');
   const [options, step, range] = [{ ttlMs: 9000 }, { put: 'key', value: 'a' }, { prefix: 'old' }];
   const writes = [
     store.put$('key', 'a', options),

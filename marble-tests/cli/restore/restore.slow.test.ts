@@ -1,5 +1,5 @@
 /** `rxraft restore` and `resume` with the data of real nodes. */
-import { existsSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { Command } from 'commander';

@@ -32,7 +32,7 @@ export function usePreloadedQuery<Args extends unknown[], Value>(
 
 /**
  * Like `useSubscription`, but has the preloaded value while it loads. A component that mounts again
- * gets the last value shown. What an offline page has may be older, so it does not replace that value.
+ * gets the last value shown. What an offline page has may be older, so it does not count.
  */
 export function usePreloaded<Value>(
   preloaded: Preloaded<Value> | undefined,
