@@ -248,7 +248,7 @@ export default defineConfig(
   },
   {
     // The comment on `AnyTarget` says why its overloads need both.
-    files: ['adapters/app/define.ts'],
+    files: ['adapters/app/model/define.ts'],
     rules: {
       '@typescript-eslint/no-explicit-any': 'off',
       '@typescript-eslint/no-unused-vars': ['error', { varsIgnorePattern: '^_' }],

@@ -25,7 +25,7 @@ import { ConfigError } from '../../lib/config.js';
 import { claimPath, reject } from '../network/websocket/upgrade.js';
 import { validateAllowedOrigin } from '../server/index.js';
 import { toJson } from '../codec/text.js';
-import { closeCodes } from './frames.js';
+import { closeCodes } from './wire/frames.js';
 import type { LoginEvent } from './live/live-login.js';
 import { liveLogin, runPacer } from './live/live-login.js';
 import type { Handshake } from './live/login-run.js';
@@ -33,9 +33,9 @@ import { LoginRun, runsOfRequests, scopeOf } from './live/login-run.js';
 import type { Sessions } from './live/sessions.js';
 import { SocketPeer } from './live/socket.js';
 import { rarely } from './live/warnings.js';
-import { pageTimes } from './time-limits.js';
-import type { Caller } from './users.js';
-import { callerOf } from './users.js';
+import { pageTimes } from './wire/time-limits.js';
+import type { Caller } from './model/users.js';
+import { callerOf } from './model/users.js';
 
 type Nobody = null | undefined | false;
 

@@ -6,9 +6,9 @@
  *       └────────── the queries that read a changed key run again ◄────────┘
  */
 export { ConfigError } from '../../lib/config.js';
-export { cron } from './cron/cron.js';
-export type { CronOptions } from './cron/cron.js';
-export { defineApp } from './define.js';
+export { cron } from './model/cron.js';
+export type { CronOptions } from './model/cron.js';
+export { defineApp } from './model/define.js';
 export type {
   App,
   AppBuilder,
@@ -30,11 +30,11 @@ export type {
   TaskOptions,
   TaskOptionsWith,
   When,
-} from './define.js';
-export { AppError, Refused } from './errors.js';
-export type { InputIssue } from './errors.js';
-export type { AsJson, InputOf, OutputOf, Schema } from './schema.js';
-export { table } from './table.js';
+} from './model/define.js';
+export { AppError, Refused } from './wire/errors.js';
+export type { InputIssue } from './wire/errors.js';
+export type { AsJson, InputOf, OutputOf, Schema } from './model/schema.js';
+export { table } from './model/table.js';
 export type {
   Bounds,
   CommandDatabase,
@@ -49,13 +49,13 @@ export type {
   TableDefinition,
   TableReader,
   TableWriter,
-} from './table.js';
+} from './model/table.js';
 export type {
   DefineTrigger,
   Trigger,
   TriggerChange,
   TriggerContext,
   TriggerOptions,
-} from './trigger/define.js';
-export { triggerState } from './trigger/trigger-state.js';
-export type { TriggerState } from './trigger/trigger-state.js';
+} from './model/trigger.js';
+export { triggerState } from './model/trigger-state.js';
+export type { TriggerState } from './model/trigger-state.js';

@@ -2,8 +2,8 @@
 import { stripControlCharsInLines } from '../codec/text.js';
 import { errorMessage } from '../errors.js';
 import type { ErrorText } from '../replica/index.js';
-import type { ErrorFields } from './errors.js';
-import { AppError } from './errors.js';
+import type { ErrorFields } from './wire/errors.js';
+import { AppError } from './wire/errors.js';
 
 const maxTexts = 5;
 const maxLength = 1000;

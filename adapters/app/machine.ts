@@ -42,7 +42,7 @@ import { Tasks } from './leader/tasks.js';
 import { Timers } from './leader/timers.js';
 import { warnOfMissingFields } from './missing-fields.js';
 import type { Runtime } from './runtime.js';
-import { nodeTimes, queryTimes } from './time-limits.js';
+import { nodeTimes, queryTimes } from './wire/time-limits.js';
 import { runTriggers } from './trigger/duties.js';
 import { dismissCall, dismissTrigger } from './trigger/entries.js';
 import { triggerStatuses } from './trigger/status.js';

@@ -21,7 +21,7 @@ import type { AttachOptions } from './attach.js';
 import { attach } from './attach.js';
 import { onlyCommands } from './data/app-state.js';
 import { defaultAddress } from './default-address.js';
-import type { App } from './define.js';
+import type { App } from './model/define.js';
 import type { LocalApp, UserOf } from './local.js';
 import { assembleApp } from './local.js';
 import { rehearsalVariable } from './migration/rehearsal-flag.js';
@@ -39,7 +39,7 @@ export type { Api } from './client/api.js';
 export type { Change } from './live/changes.js';
 export type { AppReadOptions } from './live/logins.js';
 export type { LocalApp } from './local.js';
-export type { UserLimits } from './users.js';
+export type { UserLimits } from './model/users.js';
 
 /**
  * Without `id` and `nodes`, the app has one node `a`, on a port of 127.0.0.1 that depends on its

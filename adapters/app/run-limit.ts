@@ -7,8 +7,8 @@ import { ConfigError } from '../../lib/config.js';
 import { captureContext } from '../clock/start-context.js';
 import { maxDelayMs } from '../clock/turn-scheduler.js';
 import type { Reader } from './data/reader.js';
-import { AppError, codes } from './errors.js';
-import { patienceTimes, runTimes } from './time-limits.js';
+import { AppError, codes } from './wire/errors.js';
+import { patienceTimes, runTimes } from './wire/time-limits.js';
 
 /** Runs the work. False: it was stopped at the limit, and no `finally` in it has run. */
 export type Watchdog = (work: () => void, limitMs: number) => boolean;

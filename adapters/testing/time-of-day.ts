@@ -16,7 +16,7 @@ import {
 import type { Calls } from '../app/client/api.js';
 import type { AppState } from '../app/data/app-state.js';
 import { Reader } from '../app/data/reader.js';
-import { cancelCall } from '../app/frames.js';
+import { cancelCall } from '../app/wire/frames.js';
 import { queueOf } from '../app/leader/timer-queue.js';
 import { nextDue } from '../app/leader/timers.js';
 import { runningTestScheduler } from '../clock/diagram-end.js';

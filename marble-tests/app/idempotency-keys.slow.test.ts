@@ -7,7 +7,7 @@ import { targetOf } from '../../adapters/app/client/api.js';
 import type { When } from '../../adapters/app/index.js';
 import { Refused } from '../../adapters/app/index.js';
 import { idsAfter } from '../../adapters/app/leader/timer-ids.js';
-import { plainValues } from '../../adapters/app/users.js';
+import { plainValues } from '../../adapters/app/model/users.js';
 import { MemoryDisk } from '../../adapters/storage/memory-store.js';
 import { app, command, task } from './journal.js';
 import { SteppedCluster } from './stepped-cluster.js';

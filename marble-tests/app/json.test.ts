@@ -4,10 +4,10 @@ import fc from 'fast-check';
 import { firstValueFrom } from 'rxjs';
 import { expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { publicError, Refused } from '../../adapters/app/errors.js';
+import { publicError, Refused } from '../../adapters/app/wire/errors.js';
 import type { AsJson } from '../../adapters/app/index.js';
 import { defineApp, table } from '../../adapters/app/index.js';
-import { strictJson } from '../../adapters/app/json.js';
+import { strictJson } from '../../adapters/app/wire/json.js';
 import { encodeInput } from '../../adapters/app/live/input.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 

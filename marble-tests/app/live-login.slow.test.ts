@@ -6,7 +6,7 @@ import { organization } from 'better-auth/plugins/organization';
 import { BehaviorSubject, first, firstValueFrom } from 'rxjs';
 import { describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { defineLogin } from '../../adapters/app/auth/index.js';
-import { closeCodes } from '../../adapters/app/frames.js';
+import { closeCodes } from '../../adapters/app/wire/frames.js';
 import { startApp } from '../../adapters/app/node.js';
 import { freeAddresses } from '../free-addresses.js';
 import { sized } from '../search.js';

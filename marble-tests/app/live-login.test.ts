@@ -3,7 +3,7 @@ import { asyncScheduler, map } from 'rxjs';
 import { expect, it } from 'vitest';
 import { liveLogin, runPacer } from '../../adapters/app/live/live-login.js';
 import type { LoginRun } from '../../adapters/app/live/login-run.js';
-import { serverFor } from '../../adapters/app/users.js';
+import { serverFor } from '../../adapters/app/model/users.js';
 import { marbles } from '../marbles.js';
 
 interface Story {

@@ -6,7 +6,7 @@ import { Admin } from '../../adapters/app/admin/admin.js';
 import { answerApp } from '../../adapters/app/admin/dashboard/answers.js';
 import { defineApp, table } from '../../adapters/app/index.js';
 import type { Sessions } from '../../adapters/app/live/sessions.js';
-import { plainValues } from '../../adapters/app/users.js';
+import { plainValues } from '../../adapters/app/model/users.js';
 import { toBytes } from '../../adapters/store/index.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 

@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { defineApp, table } from '../../adapters/app/index.js';
-import type { Schema } from '../../adapters/app/schema.js';
+import type { Schema } from '../../adapters/app/model/schema.js';
 import { inCampaign } from '../search.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 

@@ -2,9 +2,9 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { Client } from '../../adapters/app/client/client.js';
-import type { ClientFrame, ServerFrame } from '../../adapters/app/frames.js';
+import type { ClientFrame, ServerFrame } from '../../adapters/app/wire/frames.js';
 import { defineApp, table } from '../../adapters/app/index.js';
-import { callerOf } from '../../adapters/app/users.js';
+import { callerOf } from '../../adapters/app/model/users.js';
 import { advance } from '../stepped-time.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 

@@ -4,7 +4,7 @@ import { concat, firstValueFrom, from, of, startWith, switchMap, toArray } from 
 import { describe, expect, it } from 'vitest';
 import { connect, preload } from '../../adapters/app/client/connect.js';
 import { copyOf, reuse } from '../../adapters/app/client/identity.js';
-import { applyPatch, diff } from '../../adapters/app/patch.js';
+import { applyPatch, diff } from '../../adapters/app/wire/patch.js';
 import { freeze } from '../../adapters/codec/freeze.js';
 import { seen } from './slow-link.js';
 import type { tracker } from './tracker.js';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { parseRecord, recordText } from '../../adapters/app/admin/record-text.js';
-import { plainValues } from '../../adapters/app/users.js';
+import { plainValues } from '../../adapters/app/model/users.js';
 
 const field = fc.constantFrom('a', '', '$date', '$$date', '$bytes', '$undefined', '$x', 'toJSON');
 const { value } = fc.letrec((tie) => ({

@@ -3,14 +3,14 @@ import * as v from 'valibot';
 import { describe, expect, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
 import { defineApp, table } from '../../adapters/app/index.js';
-import type { Schema } from '../../adapters/app/schema.js';
+import type { Schema } from '../../adapters/app/model/schema.js';
 import type {
   CommandDatabase,
   Database,
   TableDefinitions,
   TableReader,
   TableWriter,
-} from '../../adapters/app/table.js';
+} from '../../adapters/app/model/table.js';
 import { SteppedCluster } from './stepped-cluster.js';
 
 function program<Tables extends TableDefinitions>(

@@ -11,7 +11,7 @@ import { defineApp, table } from '../../adapters/app/index.js';
 import { rehearsalVariable } from '../../adapters/app/migration/rehearsal-flag.js';
 import { AppRehearsal } from '../../adapters/app/migration/rehearsal.js';
 import { RunLimit } from '../../adapters/app/run-limit.js';
-import { plainValues } from '../../adapters/app/users.js';
+import { plainValues } from '../../adapters/app/model/users.js';
 import { loadApp } from '../../adapters/cli/rehearse/load-app.js';
 import { formatMigration, objectionsTo } from '../../adapters/cli/rehearse/report.js';
 import { toBytes } from '../../adapters/store/index.js';

@@ -5,8 +5,8 @@ import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { z as z3 } from 'zod/v3';
 import { AppError, defineApp, Refused, table } from '../../adapters/app/index.js';
-import type { Schema } from '../../adapters/app/schema.js';
-import { parseInput } from '../../adapters/app/schema.js';
+import type { Schema } from '../../adapters/app/model/schema.js';
+import { parseInput } from '../../adapters/app/model/schema.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 const custom = (validate: Schema['~standard']['validate']): Schema => ({

@@ -1,11 +1,11 @@
 /** An app in virtual time that passes in steps, so that a test can await its promises. */
 import { VirtualTimeScheduler } from 'rxjs';
 import { onTestFinished } from 'vitest';
-import type { ServerFrame } from '../../adapters/app/frames.js';
+import type { ServerFrame } from '../../adapters/app/wire/frames.js';
 import type { App, AppError, ReadOnlyDatabase } from '../../adapters/app/index.js';
 import type { LocalApp } from '../../adapters/app/local.js';
 import type { Runtime } from '../../adapters/app/runtime.js';
-import { callerOf } from '../../adapters/app/users.js';
+import { callerOf } from '../../adapters/app/model/users.js';
 import type { AppClusterOptions } from '../../adapters/testing/app-cluster.js';
 import { AppCluster } from '../../adapters/testing/app-cluster.js';
 import type { SteppedTime } from '../stepped-time.js';

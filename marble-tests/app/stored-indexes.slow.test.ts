@@ -7,7 +7,7 @@ import { perStep } from '../../adapters/app/data/index-fill.js';
 import { Indexes } from '../../adapters/app/data/indexes.js';
 import type { IndexLayout, TableLayout } from '../../adapters/app/data/layout.js';
 import { keyOfText, layoutOf, ownKeys } from '../../adapters/app/data/layout.js';
-import { plainValues } from '../../adapters/app/users.js';
+import { plainValues } from '../../adapters/app/model/users.js';
 import { OrderedMap } from '../../adapters/store/engine/ordered-map.js';
 import { allKeys, keyOf, revisionOf, valueOf, withPrefix } from '../../adapters/store/index.js';
 import { listening } from '../../adapters/store/records.js';

@@ -10,7 +10,7 @@ import {
   usePreloadedQuery,
   useQuery,
 } from '../../adapters/app/client/react.js';
-import { Refused } from '../../adapters/app/errors.js';
+import { Refused } from '../../adapters/app/wire/errors.js';
 import { fakeApi, mount, pass, useFakeTimers } from './mount.js';
 
 const loading = { isLoading: true };

@@ -7,7 +7,7 @@ import { Subject, tap } from 'rxjs';
 import { onTestFinished, vi } from 'vitest';
 import { apiOf } from '../../adapters/app/client/api.js';
 import { useRecovery } from '../../adapters/app/client/react.js';
-import type { Refused } from '../../adapters/app/errors.js';
+import type { Refused } from '../../adapters/app/wire/errors.js';
 
 vi.stubGlobal('IS_REACT_ACT_ENVIRONMENT', true);
 

@@ -1,6 +1,6 @@
 /** What the commands read of the store of a past moment. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { plainValues } from '../../adapters/app/users.js';
+import { plainValues } from '../../adapters/app/model/users.js';
 import { withReader } from '../../adapters/cli/past/readers.js';
 import { PastRecords } from '../../adapters/cli/past/records.js';
 import * as flags from '../../adapters/cli/past/flags.js';

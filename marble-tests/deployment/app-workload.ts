@@ -19,7 +19,7 @@ import type { Api } from '../../adapters/app/client/connect.js';
 import { connect } from '../../adapters/app/client/connect.js';
 import { Store } from '../../adapters/store/store.js';
 import { AppState } from '../../adapters/app/data/app-state.js';
-import { AppError, codes, isUnavailable, Refused } from '../../adapters/app/errors.js';
+import { AppError, codes, isUnavailable, Refused } from '../../adapters/app/wire/errors.js';
 import { readOnce } from '../../adapters/app/local.js';
 import type { AppNode } from '../../adapters/app/node.js';
 import { startApp } from '../../adapters/app/node.js';

@@ -2,7 +2,7 @@
 import { decodeRecord } from '../../adapters/app/data/app-state.js';
 import { ownKeys } from '../../adapters/app/data/layout.js';
 import type { StoredTrigger } from '../../adapters/app/trigger/registry.js';
-import type { TriggerState } from '../../adapters/app/trigger/trigger-state.js';
+import type { TriggerState } from '../../adapters/app/model/trigger-state.js';
 import { keyOf as keyOfRecord, revisionOf, withPrefix } from '../../adapters/store/index.js';
 import type { Store } from '../../adapters/store/store.js';
 import { Ledger } from './app-ledger.js';

@@ -17,7 +17,7 @@ import {
   timer,
 } from 'rxjs';
 import type { AdminRequest } from '../../adapters/app/admin/route.js';
-import { AppError, isUnavailable, Refused } from '../../adapters/app/errors.js';
+import { AppError, isUnavailable, Refused } from '../../adapters/app/wire/errors.js';
 import type { AppNode } from '../../adapters/app/node.js';
 import { startApp } from '../../adapters/app/node.js';
 import { Store } from '../../adapters/store/store.js';

@@ -6,7 +6,7 @@ import { betterAuth } from 'better-auth';
 import { expect, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { z } from 'zod';
-import type { ServerFrame } from '../../adapters/app/frames.js';
+import type { ServerFrame } from '../../adapters/app/wire/frames.js';
 import { cron, defineApp, table } from '../../adapters/app/index.js';
 import { startApp } from '../../adapters/app/node.js';
 import { defineLogin } from '../../adapters/app/auth/index.js';

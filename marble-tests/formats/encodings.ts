@@ -1,5 +1,5 @@
 /** Fixed values in the formats that nodes store or exchange, as base64. */
-import { cancelCall } from '../../adapters/app/frames.js';
+import { cancelCall } from '../../adapters/app/wire/frames.js';
 import { encodeBatch, encodeOutcomes } from '../../adapters/app/leader/calls.js';
 import { valueCodec } from '../../adapters/codec/values.js';
 import { keyValueMachine } from '../../adapters/key-value/machine.js';

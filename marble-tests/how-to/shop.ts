@@ -3,7 +3,7 @@ import { noop } from 'rxjs';
 import { onTestFinished, vi } from 'vitest';
 import type { z } from 'zod';
 import { Admin } from '../../adapters/app/admin/admin.js';
-import { errorOf } from '../../adapters/app/errors.js';
+import { errorOf } from '../../adapters/app/wire/errors.js';
 import type { App, Procedure, TableDefinition } from '../../adapters/app/index.js';
 import type { Sessions } from '../../adapters/app/live/sessions.js';
 import { SteppedCluster } from '../app/stepped-cluster.js';

@@ -3,7 +3,7 @@ import { on, once } from 'node:events';
 import { firstValueFrom, map, type Observable } from 'rxjs';
 import { onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
-import type { ServerFrame } from '../../adapters/app/frames.js';
+import type { ServerFrame } from '../../adapters/app/wire/frames.js';
 import { temporaryFolder, untilReady } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { current, type Version } from './versions.js';

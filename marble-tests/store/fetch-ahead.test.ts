@@ -6,7 +6,7 @@ import { Table } from '../../adapters/app/data/database.js';
 import { Reader } from '../../adapters/app/data/reader.js';
 import type { Selected } from '../../adapters/app/data/selection.js';
 import { defineApp, table } from '../../adapters/app/index.js';
-import { plainValues } from '../../adapters/app/users.js';
+import { plainValues } from '../../adapters/app/model/users.js';
 import { checksumOf } from '../../adapters/codec/checksum.js';
 import { FileFault } from '../../adapters/replica/index.js';
 import type { OpenPageFile } from '../../adapters/storage/page-file.js';

@@ -4,7 +4,7 @@ import { assert, beforeEach, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { AppState } from '../../adapters/app/data/app-state.js';
 import { defineApp, table } from '../../adapters/app/index.js';
-import { plainValues } from '../../adapters/app/users.js';
+import { plainValues } from '../../adapters/app/model/users.js';
 import { FileStore } from '../../adapters/store/disk/file-store.js';
 import { pageLimits } from '../../adapters/store/disk/pages.js';
 import { encodeCommand, Store, toBytes } from '../../adapters/store/index.js';

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { AppState } from '../../adapters/app/data/app-state.js';
 import { Reader } from '../../adapters/app/data/reader.js';
 import { defineApp, table } from '../../adapters/app/index.js';
-import { plainValues } from '../../adapters/app/users.js';
+import { plainValues } from '../../adapters/app/model/users.js';
 import { FileStore } from '../../adapters/store/disk/file-store.js';
 import { allKeys, FrozenRange, keyAfter, keyOf, Store } from '../../adapters/store/index.js';
 import { MemoryFile } from './memory-file.js';

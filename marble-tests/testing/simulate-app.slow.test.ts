@@ -2,7 +2,7 @@
 import { firstValueFrom } from 'rxjs';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { AppError, codes } from '../../adapters/app/errors.js';
+import { AppError, codes } from '../../adapters/app/wire/errors.js';
 import { defineApp, Refused, table } from '../../adapters/app/index.js';
 import type { AppSimulationOptions } from '../../adapters/testing/simulation/simulate-app.js';
 import { simulateApp } from '../../adapters/testing/simulation/simulate-app.js';

@@ -3,8 +3,8 @@ import { errorMessage } from '../../errors.js';
 import type { TableLayout } from '../data/layout.js';
 import { countPaths, withDefaults } from '../data/rows.js';
 import { InvalidRecord, UnknownFields } from '../data/unknown-fields.js';
-import { AppError, codes } from '../errors.js';
-import type { Schema } from '../schema.js';
+import { AppError, codes } from '../wire/errors.js';
+import type { Schema } from '../model/schema.js';
 import { adminCodes } from './errors.js';
 
 /**

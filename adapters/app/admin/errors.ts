@@ -2,7 +2,7 @@
 import type { AppState } from '../data/app-state.js';
 import { timersTable } from '../data/layout.js';
 import { forbiddenCode } from '../data/secrets.js';
-import { AppError } from '../errors.js';
+import { AppError } from '../wire/errors.js';
 
 export const adminCodes = {
   /** The role or the key prefixes of the operator do not allow it. */

@@ -17,7 +17,7 @@ import type { AppState } from '../data/app-state.js';
 import { decodeRecord } from '../data/app-state.js';
 import { keyOfText, textOfKey, timersTable } from '../data/layout.js';
 import { withDefaults } from '../data/rows.js';
-import { AppError, codes } from '../errors.js';
+import { AppError, codes } from '../wire/errors.js';
 import { awaitedMigration } from '../migration/progress.js';
 import type { Runtime } from '../runtime.js';
 import { faultOf } from './checks.js';

@@ -7,8 +7,8 @@ import { validateValue } from '../../codec/values.js';
 import { errorMessage } from '../../errors.js';
 import { maxValueBytes } from '../../store/index.js';
 import type { Fields } from '../data/rows.js';
-import { AppError, codes } from '../errors.js';
-import { textOfPath } from '../json.js';
+import { AppError, codes } from '../wire/errors.js';
+import { textOfPath } from '../wire/json.js';
 
 type Path = (string | number)[];
 

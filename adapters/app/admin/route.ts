@@ -5,12 +5,12 @@ import { maxJsonBytes, parseJson } from '../../key-value/index.js';
 import type { Identity, Reply, Route, ServerEvent } from '../../server/index.js';
 import { jsonReply } from '../../server/index.js';
 import { timersTable } from '../data/layout.js';
-import { AppError, codes } from '../errors.js';
+import { AppError, codes } from '../wire/errors.js';
 import type { Dismissal } from '../trigger/entries.js';
 import type { Admin } from './admin.js';
 import type { Edited } from './edits.js';
 import { adminCodes } from './errors.js';
-import type { JsonSchema } from './json-schema.js';
+import type { JsonSchema } from '../model/json-schema.js';
 import type { ExportedRows, Row, Rows, TableSummary } from './reads.js';
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));

@@ -4,7 +4,7 @@ import { isAPIError } from 'better-auth/api';
 import { fromNodeHeaders } from 'better-auth/node';
 import { ConfigError } from '../../../lib/config.js';
 import type { LoginRun } from '../live/login-run.js';
-import { loginTimes } from '../time-limits.js';
+import { loginTimes } from '../wire/time-limits.js';
 import { isWrite } from './operations.js';
 import type { Run, Runner } from './runner.js';
 import { readingSession, scope } from './scope.js';

@@ -2,13 +2,13 @@
 import * as v from 'valibot';
 import type { DeleteHook } from '../data/layout.js';
 import { beforeDelete } from '../data/layout.js';
-import type { CommandContext, Procedures } from '../define.js';
-import { defineApp } from '../define.js';
+import type { CommandContext, Procedures } from '../model/define.js';
+import { defineApp } from '../model/define.js';
 import { setTimer } from '../leader/context.js';
 import { Draft } from '../leader/draft.js';
-import type { TableDefinitions } from '../table.js';
-import { loginTimes } from '../time-limits.js';
-import { plainValues } from '../users.js';
+import type { TableDefinitions } from '../model/table.js';
+import { loginTimes } from '../wire/time-limits.js';
+import { plainValues } from '../model/users.js';
 import { equal } from './filter.js';
 import type { Models } from './models.js';
 import { byIndex, tableOf } from './models.js';

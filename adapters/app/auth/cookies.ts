@@ -9,8 +9,8 @@ import { createHash } from 'node:crypto';
 import type { BetterAuthPlugin, GenericEndpointContext } from 'better-auth';
 import { getCurrentAdapter } from 'better-auth';
 import { createAuthMiddleware } from 'better-auth/api';
-import { AppError, codes } from '../errors.js';
-import { loginTimes } from '../time-limits.js';
+import { AppError, codes } from '../wire/errors.js';
+import { loginTimes } from '../wire/time-limits.js';
 import { scope } from './scope.js';
 
 const model = 'verification';

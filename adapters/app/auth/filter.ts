@@ -2,8 +2,8 @@
 import { isDate } from '../../codec/realms.js';
 import * as v from 'valibot';
 import { keyOfValue, missingValue } from '../data/layout.js';
-import { isEqual } from '../patch.js';
-import type { Bounds, Selection } from '../table.js';
+import { isEqual } from '../wire/patch.js';
+import type { Bounds, Selection } from '../model/table.js';
 import type { Index, Row } from './models.js';
 import { byIndex, tableOf } from './models.js';
 

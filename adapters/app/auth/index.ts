@@ -5,7 +5,7 @@ import type { DBAdapter } from 'better-auth/adapters';
 import { ConfigError } from '../../../lib/config.js';
 import type { Calls } from '../client/api.js';
 import { targetOf } from '../client/api.js';
-import type { App } from '../define.js';
+import type { App } from '../model/define.js';
 import { loginScope } from '../live/login-run.js';
 import { adapterOf } from './adapter.js';
 import type { CustomSessionSource, FoundSession, SessionSource } from './authenticate.js';

@@ -7,10 +7,10 @@ import * as v from 'valibot';
 import { ConfigError } from '../../../lib/config.js';
 import { ofLibrary } from '../data/layout.js';
 import { copyOf } from '../data/rows.js';
-import { isEqual } from '../patch.js';
-import type { Schema } from '../schema.js';
-import type { Selection, TableDefinition, TableReader, TableWriter } from '../table.js';
-import { plainValues } from '../users.js';
+import { isEqual } from '../wire/patch.js';
+import type { Schema } from '../model/schema.js';
+import type { Selection, TableDefinition, TableReader, TableWriter } from '../model/table.js';
+import { plainValues } from '../model/users.js';
 
 export type Fields = Readonly<Record<string, unknown>>;
 export type Row = Fields & { readonly id: string };

@@ -4,8 +4,8 @@
  * `auth.sweep` lack it, because stored timers and all releases with a login use them.
  */
 import type { Calls } from '../client/api.js';
-import type { Procedures } from '../define.js';
-import { AppError, codes } from '../errors.js';
+import type { Procedures } from '../model/define.js';
+import { AppError, codes } from '../wire/errors.js';
 
 export const countCall = '$auth.count';
 export const turnCall = '$auth.turn';

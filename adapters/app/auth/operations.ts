@@ -1,8 +1,8 @@
 /** The operations of the adapter. The same code runs in an open transaction and in a command. */
 import { createHash } from 'node:crypto';
 import * as v from 'valibot';
-import { Refused, WriteRefused } from '../errors.js';
-import { invalidInput, parse } from '../schema.js';
+import { Refused, WriteRefused } from '../wire/errors.js';
+import { invalidInput, parse } from '../model/schema.js';
 import { conditionSchema, equal } from './filter.js';
 import type { Fields, Models, Row } from './models.js';
 import { withDefaults } from './models.js';

@@ -1,7 +1,7 @@
 /** The types of the tables that models.ts derives from the options of Better Auth. */
 import type { Account, BetterAuthOptions, Session, User, Verification } from 'better-auth';
 import type { DBFieldType, InferDBValueType } from 'better-auth/db';
-import type { TableReader } from '../table.js';
+import type { TableReader } from '../model/table.js';
 
 interface CoreRecords {
   user: User;

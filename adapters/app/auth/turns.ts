@@ -5,7 +5,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import * as v from 'valibot';
-import { loginTimes } from '../time-limits.js';
+import { loginTimes } from '../wire/time-limits.js';
 
 interface Ticket {
   readonly id: string;

@@ -1,8 +1,8 @@
 /** Commands and queries as typed functions. */
 import type { Observable } from 'rxjs';
-import type { App, Kind, Procedure, Procedures } from '../define.js';
-import type { AsJson } from '../schema.js';
-import type { PageRequest } from '../table.js';
+import type { App, Kind, Procedure, Procedures } from '../model/define.js';
+import type { AsJson } from '../model/schema.js';
+import type { PageRequest } from '../model/table.js';
 import { stableQuery } from './inputs.js';
 import type { Screen } from './screen.js';
 

@@ -2,10 +2,10 @@
 import type { SchedulerLike } from 'rxjs';
 import { BehaviorSubject, Observable } from 'rxjs';
 import { promiseOf } from '../../clock/virtual-time.js';
-import type { App } from '../define.js';
-import { AppError, codes } from '../errors.js';
-import type { Pong, ServerFrame } from '../frames.js';
-import type { PageRequest } from '../table.js';
+import type { App } from '../model/define.js';
+import { AppError, codes } from '../wire/errors.js';
+import type { Pong, ServerFrame } from '../wire/frames.js';
+import type { PageRequest } from '../model/table.js';
 import type { Api, PageCalls, QueryOptions } from './api.js';
 import { Commands } from './commands.js';
 import type { ConnectionEvents, Dial } from './connection.js';

@@ -5,9 +5,9 @@
  */
 import { Subscription } from 'rxjs';
 import type { Receiver } from '../../clock/virtual-time.js';
-import { AppError, codes, errorOf } from '../errors.js';
-import type { Lane, Pong, ServerFrame } from '../frames.js';
-import { cancelCall, Lanes } from '../frames.js';
+import { AppError, codes, errorOf } from '../wire/errors.js';
+import type { Lane, Pong, ServerFrame } from '../wire/frames.js';
+import { cancelCall, Lanes } from '../wire/frames.js';
 import type { ClientSettings } from './client.js';
 import type { Connection } from './connection.js';
 import { lengthError, textOf } from './frame-text.js';

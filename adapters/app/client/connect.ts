@@ -1,7 +1,7 @@
 /** Connects a page to its app. */
 import { BehaviorSubject, defer, EMPTY, noop } from 'rxjs';
 import { currentScheduler } from '../../clock/turn-scheduler.js';
-import type { App } from '../define.js';
+import type { App } from '../model/define.js';
 import type { PageCalls } from './api.js';
 import type { AppClient } from './client.js';
 import { apiOf } from './api.js';
@@ -10,9 +10,9 @@ import type { UrlFunction } from './dial.js';
 import { dialFunction, dialUrls, socketUrls, urlError } from './dial.js';
 import { Screen } from './screen.js';
 
-export { AppError, Refused } from '../errors.js';
-export type { InputIssue } from '../errors.js';
-export type { ClientFrame, ServerFrame } from '../frames.js';
+export { AppError, Refused } from '../wire/errors.js';
+export type { InputIssue } from '../wire/errors.js';
+export type { ClientFrame, ServerFrame } from '../wire/frames.js';
 export type { Api } from './api.js';
 export type { AppClient, ConnectionStatus } from './client.js';
 export type { UrlFunction } from './dial.js';

@@ -1,8 +1,8 @@
 /** Keeps a client connected to one of the nodes, and leaves a node that is silent. */
 import type { SchedulerLike } from 'rxjs';
 import { interval, Subscription } from 'rxjs';
-import type { AliveFrame, ServerFrame } from '../frames.js';
-import { closeCodes, randomId } from '../frames.js';
+import type { AliveFrame, ServerFrame } from '../wire/frames.js';
+import { closeCodes, randomId } from '../wire/frames.js';
 
 export interface SocketEvents {
   onOpen(): void;

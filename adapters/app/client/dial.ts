@@ -1,5 +1,5 @@
 /** Opens the WebSockets of a page. A URL may have a token, so no message repeats one. */
-import { closeCodes } from '../frames.js';
+import { closeCodes } from '../wire/frames.js';
 import type { Dial, Socket } from './connection.js';
 
 /** `wasRefused`: the node has refused the last URL, so a cached token needs renewing. */

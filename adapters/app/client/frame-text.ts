@@ -1,9 +1,9 @@
 /** The text of the frames that a page sends. */
 import { errorMessage } from '../../errors.js';
-import { AppError, codes } from '../errors.js';
-import type { ClientFrame } from '../frames.js';
-import { frameJson, NotJson } from '../json.js';
-import { firstIssues } from '../schema.js';
+import { AppError, codes } from '../wire/errors.js';
+import type { ClientFrame } from '../wire/frames.js';
+import { frameJson, NotJson } from '../wire/json.js';
+import { firstIssues } from '../model/schema.js';
 
 /** `warned` collects the names whose input JSON has changed, so that each gets one warning. */
 export function textOf(

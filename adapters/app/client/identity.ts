@@ -1,5 +1,5 @@
 /** Keeps the identity of the unchanged parts of a value, as `React.memo` needs it. */
-import { applyPatch, diff, isContainer, isEqual } from '../patch.js';
+import { applyPatch, diff, isContainer, isEqual } from '../wire/patch.js';
 
 /** Returns `fresh`, with the equal parts of `old`. Both are JSON. */
 export function reuse<Value>(old: unknown, fresh: Value): Value {

@@ -2,7 +2,7 @@
 import type { Observable } from 'rxjs';
 import { defer, tap, throwError } from 'rxjs';
 import { changedArguments } from '../../errors.js';
-import { AppError } from '../errors.js';
+import { AppError } from '../wire/errors.js';
 import { textOf } from './frame-text.js';
 import type { Screen } from './screen.js';
 

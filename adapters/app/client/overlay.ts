@@ -1,5 +1,5 @@
 /** Applies the pending optimistic updates of a page to the values of its node. */
-import { isContainer } from '../patch.js';
+import { isContainer } from '../wire/patch.js';
 import type { Screen, Shown } from './screen.js';
 
 export interface Update {

@@ -1,9 +1,9 @@
 /** A live list that loads page by page. */
 import type { Subscriber } from 'rxjs';
 import { map, noop, Observable, ReplaySubject, share, Subscription, throwError } from 'rxjs';
-import { AppError, codes, Refused } from '../errors.js';
-import { isPageSize, pageSizes } from '../frames.js';
-import type { Page, PageRequest } from '../table.js';
+import { AppError, codes, Refused } from '../wire/errors.js';
+import { isPageSize, pageSizes } from '../wire/frames.js';
+import type { Page, PageRequest } from '../model/table.js';
 import type { QueryOptions } from './api.js';
 import { pageTargetOf } from './api.js';
 import { sentInput, warnIfChanged } from './inputs.js';

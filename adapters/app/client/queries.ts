@@ -4,11 +4,11 @@
  * open one waits for those commands and then for a `sync`. Only a hook does not wait offline.
  */
 import type { SchedulerLike, Subscriber, Subscription } from 'rxjs';
-import type { ErrorFields } from '../errors.js';
-import { AppError, codes, errorOf, Refused } from '../errors.js';
-import type { ClientFrame, Pong, ServerFrame, SubscribeFrame } from '../frames.js';
-import { maxSubscribeBytes } from '../frames.js';
-import { applyPatch } from '../patch.js';
+import type { ErrorFields } from '../wire/errors.js';
+import { AppError, codes, errorOf, Refused } from '../wire/errors.js';
+import type { ClientFrame, Pong, ServerFrame, SubscribeFrame } from '../wire/frames.js';
+import { maxSubscribeBytes } from '../wire/frames.js';
+import { applyPatch } from '../wire/patch.js';
 import type { QueryOptions } from './api.js';
 import type { Connection } from './connection.js';
 import { lengthError, textOf } from './frame-text.js';

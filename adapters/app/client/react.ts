@@ -1,5 +1,5 @@
 /** Hooks for the commands and queries of `connect`. */
-export { AppError, Refused } from '../errors.js';
+export { AppError, Refused } from '../wire/errors.js';
 export { skip } from './hooks/subscription.js';
 export type { QueryState, Skippable } from './hooks/subscription.js';
 export { useCommand } from './hooks/use-command.js';

@@ -1,6 +1,6 @@
 /** Keeps a query open while it is refused. */
 import type { Observable } from 'rxjs';
-import type { Refused } from '../errors.js';
+import type { Refused } from '../wire/errors.js';
 import { queryOf, targetOf } from './api.js';
 
 const known = new WeakMap<object, unknown>();

@@ -1,6 +1,6 @@
 /** What the subscribers of a page see. It changes in steps, and has the optimistic updates. */
 import { Observable, Subject } from 'rxjs';
-import { Refused } from '../errors.js';
+import { Refused } from '../wire/errors.js';
 import { copyOf, reuse } from './identity.js';
 import type { Overlay } from './overlay.js';
 

@@ -8,10 +8,10 @@ import { errorMessage } from '../../errors.js';
 import type { NodeView } from '../../replica/index.js';
 import { onEach } from '../../replica/index.js';
 import { atDeadlines } from '../../store/index.js';
-import { nextFiring } from '../calendar.js';
+import { nextFiring } from '../model/calendar.js';
 import { Reader } from '../data/reader.js';
-import type { App, Procedure } from '../define.js';
-import { AppError, codes } from '../errors.js';
+import type { App, Procedure } from '../model/define.js';
+import { AppError, codes } from '../wire/errors.js';
 import { untilLogged } from '../leader/leader.js';
 import type { TransactionPipeline } from '../leader/pipeline.js';
 import type { Repetition, Timer } from '../leader/context.js';
@@ -21,9 +21,9 @@ import type { NewId } from '../leader/timer-ids.js';
 import { hashOf } from '../leader/timer-ids.js';
 import type { Entry, Failure } from '../leader/timer-queue.js';
 import { pageOf, queueOf, timerChanges } from '../leader/timer-queue.js';
-import { namesOf, procedureOf } from '../procedures.js';
+import { namesOf, procedureOf } from '../model/procedures.js';
 import type { Runtime } from '../runtime.js';
-import { cronTimes } from '../time-limits.js';
+import { cronTimes } from '../wire/time-limits.js';
 
 /** The keys of other timers begin with a letter. */
 const declared = { prefix: '$cron/' };

@@ -1,12 +1,12 @@
 /** The `db` of commands and queries. */
 import type { Key } from '../../store/index.js';
 import { maxValueBytes, valueOf } from '../../store/index.js';
-import { AppError, codes, WriteRefused } from '../errors.js';
-import type { Schema } from '../schema.js';
-import { parse } from '../schema.js';
-import type { TableWriter } from '../table.js';
-import { readTrigger } from '../trigger/trigger-state.js';
-import { plainValues } from '../users.js';
+import { AppError, codes, WriteRefused } from '../wire/errors.js';
+import type { Schema } from '../model/schema.js';
+import { parse } from '../model/schema.js';
+import type { TableWriter } from '../model/table.js';
+import { readTrigger } from '../model/trigger-state.js';
+import { plainValues } from '../model/users.js';
 import type { IndexChange } from './entries.js';
 import { collisionsOf, indexChanges, listWeightOf, requireShortLists } from './entries.js';
 import type { TableLayout } from './layout.js';

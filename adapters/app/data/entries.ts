@@ -1,7 +1,7 @@
 /** The entries that a record has in an index. Stored records may be of an earlier shape. */
 import type { Fields, Key, Range } from '../../store/index.js';
 import { noValue, withPrefix } from '../../store/index.js';
-import { AppError, codes } from '../errors.js';
+import { AppError, codes } from '../wire/errors.js';
 import type { IndexLayout, TableLayout } from './layout.js';
 import { hasMissingValue, keyOfValue, missingValue } from './layout.js';
 

@@ -14,7 +14,7 @@ import type {
   StoredRecord,
 } from '../../store/index.js';
 import { fieldsOf, keyOf, Sorter, valueOf, withPrefix } from '../../store/index.js';
-import { plainValues } from '../users.js';
+import { plainValues } from '../model/users.js';
 import type { Catalogue, NamedIndex, StoredIndex } from './catalogue.js';
 import { catalogueFor, namedIndexes } from './catalogue.js';
 import type { IndexChange } from './entries.js';

@@ -8,10 +8,10 @@ import { textCodec } from '../../codec/values.js';
 import { errorMessage } from '../../errors.js';
 import type { Key } from '../../store/index.js';
 import { numberBytes, numberKey, toBytes, toKey } from '../../store/index.js';
-import { requireName, requireSchema } from '../procedures.js';
-import type { Schema } from '../schema.js';
-import type { IndexDefinition, Migration, TableDefinitions } from '../table.js';
-import { plainValues } from '../users.js';
+import { requireName, requireSchema } from '../model/procedures.js';
+import type { Schema } from '../model/schema.js';
+import type { IndexDefinition, Migration, TableDefinitions } from '../model/table.js';
+import { plainValues } from '../model/users.js';
 import type { Reader } from './reader.js';
 import { fieldOf, hasFields } from './rows.js';
 

@@ -1,7 +1,7 @@
 /** What an operator should know about the data of an app. Each text follows the id of the node. */
 import type { Key } from '../../store/index.js';
 import { allKeys, keyAfter, keyOf, withPrefix } from '../../store/index.js';
-import { timerTimes } from '../time-limits.js';
+import { timerTimes } from '../wire/time-limits.js';
 import { triggerMismatches, triggerNotices } from '../trigger/status.js';
 import type { AppState } from './app-state.js';
 import { fillText } from './app-state.js';

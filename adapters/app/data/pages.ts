@@ -5,9 +5,9 @@
 import { crc32 } from '../../codec/checksum.js';
 import type { Key, Range, StoredRecord } from '../../store/index.js';
 import { allKeys, intersect, keyOf, toBytes } from '../../store/index.js';
-import { AppError, codes } from '../errors.js';
-import { isPageSize, pageSizes } from '../frames.js';
-import type { Page, PageRequest } from '../table.js';
+import { AppError, codes } from '../wire/errors.js';
+import { isPageSize, pageSizes } from '../wire/frames.js';
+import type { Page, PageRequest } from '../model/table.js';
 import { keyOfText } from './layout.js';
 import type { Reader } from './reader.js';
 

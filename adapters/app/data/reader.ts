@@ -1,9 +1,9 @@
 /** One run of a query on the applied state. It notes what was read. */
 import type { Fields, Key, Range, StoredRecord } from '../../store/index.js';
 import { keyAfter, keyOf } from '../../store/index.js';
-import { AppError, codes } from '../errors.js';
-import { synchronous } from '../schema.js';
-import { nodeTimes } from '../time-limits.js';
+import { AppError, codes } from '../wire/errors.js';
+import { synchronous } from '../model/schema.js';
+import { nodeTimes } from '../wire/time-limits.js';
 import type { AppState } from './app-state.js';
 import { NotLoaded } from './app-state.js';
 import type { IndexLayout, TableLayout } from './layout.js';

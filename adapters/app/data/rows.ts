@@ -1,7 +1,7 @@
 /** Records as the code of an app gets them. */
 import { isRecord } from '../../codec/realms.js';
 import type { StoredRecord } from '../../store/index.js';
-import { plainValues } from '../users.js';
+import { plainValues } from '../model/users.js';
 import type { TableLayout } from './layout.js';
 
 export type Fields = Record<string, unknown>;

@@ -5,8 +5,8 @@
  */
 import type { Key, Range, Store, StoredRecord } from '../../store/index.js';
 import { intersect, valueOf, withPrefix } from '../../store/index.js';
-import type { TableDefinitions } from '../table.js';
-import { plainValues } from '../users.js';
+import type { TableDefinitions } from '../model/table.js';
+import { plainValues } from '../model/users.js';
 import { ownKeys } from './layout.js';
 
 /** The code of an AppError that only operators get. */

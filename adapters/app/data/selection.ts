@@ -11,8 +11,8 @@ import {
   valueOf,
   withPrefix,
 } from '../../store/index.js';
-import { firstIssues, synchronous } from '../schema.js';
-import type { Bounds, Page, PageRequest, Selection } from '../table.js';
+import { firstIssues, synchronous } from '../model/schema.js';
+import type { Bounds, Page, PageRequest, Selection } from '../model/table.js';
 import { entriesOf } from './entries.js';
 import type { IndexLayout, TableLayout } from './layout.js';
 import { keyOfText, keyOfValue, missingValue, startOfText, textOfKey } from './layout.js';

@@ -1,7 +1,7 @@
 /** Makes a strict schema strip certain fields, instead of refusing them. */
 import type { StandardSchemaV1 } from '@standard-schema/spec';
-import type { Schema } from '../schema.js';
-import { synchronous } from '../schema.js';
+import type { Schema } from '../model/schema.js';
+import { synchronous } from '../model/schema.js';
 import type { Fields } from './rows.js';
 import { fieldOf } from './rows.js';
 

@@ -11,9 +11,9 @@
  *     { n: 1, note: 'a' }   { n: 2, note: 'b', secret: 'c' }   { n: 2 }
  */
 import { toKey } from '../../store/index.js';
-import type { Schema } from '../schema.js';
-import { parse } from '../schema.js';
-import { plainValues } from '../users.js';
+import type { Schema } from '../model/schema.js';
+import { parse } from '../model/schema.js';
+import { plainValues } from '../model/users.js';
 import { sortedCopy, sourcesOf } from './moved-items.js';
 import { copyOf, countPaths, fieldOf, hasFields, isSameRow, nestedFields } from './rows.js';
 import { withoutUndeclared } from './strict-schemas.js';

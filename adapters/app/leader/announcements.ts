@@ -8,8 +8,8 @@ import type { Key } from '../../store/index.js';
 import { decodeRecord } from '../data/app-state.js';
 import { ownKeys } from '../data/layout.js';
 import type { Runtime } from '../runtime.js';
-import { nodeTimes, patienceTimes } from '../time-limits.js';
-import { plainValues } from '../users.js';
+import { nodeTimes, patienceTimes } from '../wire/time-limits.js';
+import { plainValues } from '../model/users.js';
 import type { Commit, Leader } from './leader.js';
 
 /** `long` covers `maxRunMs`. It also delays a failover that much if the leader freezes. */

@@ -6,8 +6,8 @@
  */
 import { DecodeError, packTemporary, unpack, unpackList } from '../../codec/message-pack.js';
 import { isCount } from '../../replica/index.js';
-import type { Answer } from '../answer.js';
-import { decodeAnswer, encodeAnswer } from '../answer.js';
+import type { Answer } from '../wire/answer.js';
+import { decodeAnswer, encodeAnswer } from '../wire/answer.js';
 
 export interface Call {
   readonly name: string;

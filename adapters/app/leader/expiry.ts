@@ -18,7 +18,7 @@ import type { Range } from '../../store/index.js';
 import { keyAfter, keyOf, revisionAt, revisionOf, valueOf, withPrefix } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { ownKeys } from '../data/layout.js';
-import { commandTimes } from '../time-limits.js';
+import { commandTimes } from '../wire/time-limits.js';
 import { decodeList, encodeList } from './calls.js';
 import type { TransactionPipeline } from './pipeline.js';
 import type { Draft } from './draft.js';

@@ -23,13 +23,13 @@ import { intersect, keyAfter, keyOf, revisionOf, withPrefix } from '../../store/
 import { decodeRecord } from '../data/app-state.js';
 import { databaseOf, Table } from '../data/database.js';
 import { ownKeys, textOfKey } from '../data/layout.js';
-import type { App } from '../define.js';
-import { AppError, codes, isUnavailable } from '../errors.js';
-import { procedureOf } from '../procedures.js';
+import type { App } from '../model/define.js';
+import { AppError, codes, isUnavailable } from '../wire/errors.js';
+import { procedureOf } from '../model/procedures.js';
 import type { Runtime } from '../runtime.js';
-import { parseInput, synchronous } from '../schema.js';
-import { presenceTimes } from '../time-limits.js';
-import { plainValues } from '../users.js';
+import { parseInput, synchronous } from '../model/schema.js';
+import { presenceTimes } from '../wire/time-limits.js';
+import { plainValues } from '../model/users.js';
 import type { TransactionPipeline } from './pipeline.js';
 import type { Draft } from './draft.js';
 

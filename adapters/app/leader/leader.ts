@@ -22,7 +22,7 @@ import { defer, filter, merge, retry, takeUntil, timer } from 'rxjs';
 import type { Receiver } from '../../clock/virtual-time.js';
 import { promiseOf } from '../../clock/virtual-time.js';
 import type { NodeView } from '../../replica/index.js';
-import { nodeTimes } from '../time-limits.js';
+import { nodeTimes } from '../wire/time-limits.js';
 import type { Draft } from './draft.js';
 
 /** What the jobs need of their node. */

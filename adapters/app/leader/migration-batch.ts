@@ -9,12 +9,12 @@ import type { MigrationFailure, MigrationProgress, MigrationTally } from '../dat
 import type { TableLayout } from '../data/layout.js';
 import { keyOfText, ownKeys, textOfKey } from '../data/layout.js';
 import type { Reader } from '../data/reader.js';
-import { AppError, codes, isUnavailable } from '../errors.js';
+import { AppError, codes, isUnavailable } from '../wire/errors.js';
 import { openPlaceOf, progressIn, storeProgress } from '../migration/progress.js';
 import { RecordMigration } from '../migration/record.js';
 import { repairAdvice } from '../migration/repair.js';
 import { RanTooLong } from '../run-limit.js';
-import type { Migration } from '../table.js';
+import type { Migration } from '../model/table.js';
 import { messageWithTrigger, triggerOf } from '../trigger/blame.js';
 import type { Draft } from './draft.js';
 import { hasEndedInOrder } from './orderly-ends.js';

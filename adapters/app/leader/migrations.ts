@@ -22,7 +22,7 @@ import type { TableLayout } from '../data/layout.js';
 import { unreadinessOf } from '../data/notices.js';
 import { describeTally, progressIn, storeProgress } from '../migration/progress.js';
 import type { Runtime } from '../runtime.js';
-import { migrationTimes, nodeTimes, patienceTimes } from '../time-limits.js';
+import { migrationTimes, nodeTimes, patienceTimes } from '../wire/time-limits.js';
 import type { Patience } from './announcements.js';
 import type { Draft } from './draft.js';
 import type { StepResult, Waits } from './migration-batch.js';

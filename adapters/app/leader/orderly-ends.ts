@@ -9,8 +9,8 @@ import { onEach } from '../../replica/index.js';
 import { decodeRecord } from '../data/app-state.js';
 import { ownKeys } from '../data/layout.js';
 import type { Reader } from '../data/reader.js';
-import { nodeTimes } from '../time-limits.js';
-import { plainValues } from '../users.js';
+import { nodeTimes } from '../wire/time-limits.js';
+import { plainValues } from '../model/users.js';
 import type { Commit } from './leader.js';
 import { untilLogged } from './leader.js';
 

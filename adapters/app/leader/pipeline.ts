@@ -14,7 +14,7 @@ import { CommandTooLarge, NotLeader, OutcomeUnknown } from '../../errors.js';
 import { answerOf } from '../../store/index.js';
 import type { RanTooLong } from '../run-limit.js';
 import type { Runtime } from '../runtime.js';
-import { runTimes } from '../time-limits.js';
+import { runTimes } from '../wire/time-limits.js';
 import { updateTriggers } from '../trigger/entries.js';
 import { Announcements } from './announcements.js';
 import type { Work } from './attempts.js';

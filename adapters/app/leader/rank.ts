@@ -12,7 +12,7 @@ import { revisionAt, revisionOf } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import type { TableLayout } from '../data/layout.js';
 import { ownKeys } from '../data/layout.js';
-import { migrationTimes } from '../time-limits.js';
+import { migrationTimes } from '../wire/time-limits.js';
 import { codeOf, lostLeaders } from './migration-batch.js';
 
 export function rankByProgram(state: AppState, node: NodeView): Observable<Rank> {

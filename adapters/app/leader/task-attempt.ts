@@ -4,14 +4,14 @@ import { EMPTY, ignoreElements, Observable, observeOn, tap, throwError, timeout 
 import { cancellable } from '../../clock/cancellable.js';
 import { Slices } from '../../clock/slices.js';
 import { captureContext } from '../../clock/start-context.js';
-import type { Procedure } from '../define.js';
-import { Refused } from '../errors.js';
-import { namesOf } from '../procedures.js';
+import type { Procedure } from '../model/define.js';
+import { Refused } from '../wire/errors.js';
+import { namesOf } from '../model/procedures.js';
 import type { Runtime } from '../runtime.js';
-import { parseInput } from '../schema.js';
+import { parseInput } from '../model/schema.js';
 import type { Ending } from '../statistics.js';
-import { runTimes } from '../time-limits.js';
-import { reachable } from '../users.js';
+import { runTimes } from '../wire/time-limits.js';
+import { reachable } from '../model/users.js';
 import type { Timer } from './context.js';
 import { optionsOf } from './timer-queue.js';
 

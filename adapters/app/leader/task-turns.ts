@@ -6,7 +6,7 @@ import type { Key } from '../../store/index.js';
 import { keyOf, withPrefix } from '../../store/index.js';
 import { decodeRecord } from '../data/app-state.js';
 import { keyOfText, ownKeys } from '../data/layout.js';
-import { plainValues } from '../users.js';
+import { plainValues } from '../model/users.js';
 import type { Draft } from './draft.js';
 import type { Entry } from './timer-queue.js';
 

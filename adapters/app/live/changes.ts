@@ -18,7 +18,7 @@ import { errorMessage } from '../../errors.js';
 import { revisionAt, valueOf } from '../../store/index.js';
 import { textOfKey } from '../data/layout.js';
 import { decodeRow } from '../data/rows.js';
-import { AppError, codes } from '../errors.js';
+import { AppError, codes } from '../wire/errors.js';
 import type { Sessions } from './sessions.js';
 
 /** Undefined: there was no record, or there is none any more. */

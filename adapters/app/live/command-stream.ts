@@ -10,15 +10,15 @@
  */
 import type { SchedulerLike } from 'rxjs';
 import { Subscription } from 'rxjs';
-import type { Answer } from '../answer.js';
-import { failure } from '../answer.js';
-import { AppError, codes } from '../errors.js';
-import type { CommandFrame, Lane, Lanes } from '../frames.js';
-import { cancelCall } from '../frames.js';
+import type { Answer } from '../wire/answer.js';
+import { failure } from '../wire/answer.js';
+import { AppError, codes } from '../wire/errors.js';
+import type { CommandFrame, Lane, Lanes } from '../wire/frames.js';
+import { cancelCall } from '../wire/frames.js';
 import type { Batch, Call, CallOutcome } from '../leader/calls.js';
 import { encodedNull, maxCalls } from '../leader/calls.js';
-import { commandTimes } from '../time-limits.js';
-import type { Caller } from '../users.js';
+import { commandTimes } from '../wire/time-limits.js';
+import type { Caller } from '../model/users.js';
 import type { BatchSlots } from './batch-slots.js';
 
 export interface StreamHost {

@@ -3,7 +3,7 @@
  * users pay for the same costly result, it advises `shared`.
  */
 import type { Runtime } from '../runtime.js';
-import { queryTimes } from '../time-limits.js';
+import { queryTimes } from '../wire/time-limits.js';
 import type { QueryCall } from './evaluation.js';
 import type { Value } from './updates.js';
 

@@ -4,20 +4,20 @@
  */
 import type { TimestampProvider } from 'rxjs';
 import { toKey } from '../../store/index.js';
-import type { Answer } from '../answer.js';
-import { failure } from '../answer.js';
+import type { Answer } from '../wire/answer.js';
+import { failure } from '../wire/answer.js';
 import { databaseOf } from '../data/database.js';
 import type { Reader, Reads } from '../data/reader.js';
-import type { Procedure } from '../define.js';
-import { isUnavailable, publicError } from '../errors.js';
-import { partsOf, passGuards } from '../guards.js';
-import { strictJson } from '../json.js';
+import type { Procedure } from '../model/define.js';
+import { isUnavailable, publicError } from '../wire/errors.js';
+import { partsOf, passGuards } from '../model/guards.js';
+import { strictJson } from '../wire/json.js';
 import type { Runtime } from '../runtime.js';
 import { isFault, jsonWarningOf } from '../runtime.js';
-import { parseInput, synchronous } from '../schema.js';
-import type { PageRequest } from '../table.js';
-import type { Caller } from '../users.js';
-import { reachable } from '../users.js';
+import { parseInput, synchronous } from '../model/schema.js';
+import type { PageRequest } from '../model/table.js';
+import type { Caller } from '../model/users.js';
+import { reachable } from '../model/users.js';
 import { passSharedGuards } from './sharing.js';
 
 export interface QueryCall {

@@ -1,9 +1,9 @@
 /** Encodes the input of a command or query, and names the fields that prevent that. */
 import { errorMessage } from '../../errors.js';
-import { AppError } from '../errors.js';
-import { plainData } from '../plain-data.js';
-import { invalidInput, summaryOf } from '../schema.js';
-import { plainValues } from '../users.js';
+import { AppError } from '../wire/errors.js';
+import { plainData } from '../model/plain-data.js';
+import { invalidInput, summaryOf } from '../model/schema.js';
+import { plainValues } from '../model/users.js';
 
 /** Throws an AppError. */
 export function encodeInput(input: unknown, isJson = false): Uint8Array {

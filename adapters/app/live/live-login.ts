@@ -30,9 +30,9 @@ import {
   timer,
 } from 'rxjs';
 import { toKey } from '../../store/index.js';
-import { closeCodes } from '../frames.js';
-import { loginTimes } from '../time-limits.js';
-import type { Caller } from '../users.js';
+import { closeCodes } from '../wire/frames.js';
+import { loginTimes } from '../wire/time-limits.js';
+import type { Caller } from '../model/users.js';
 import type { Purpose } from './login-run.js';
 import { LoginRun } from './login-run.js';
 

@@ -1,5 +1,5 @@
 /** Tells a page in which step its values reach a point: the frames `sync` and `track`. */
-import type { FrameId, TrackFrame } from '../frames.js';
+import type { FrameId, TrackFrame } from '../wire/frames.js';
 import { outcomeRevision } from '../leader/outcomes.js';
 import type { Reply, SessionHost } from './session.js';
 

@@ -6,7 +6,7 @@ import { uniqueNodes } from '../../../lib/cluster-config.js';
 import type { ReplicaNode } from '../../replica/index.js';
 import type { AppState } from '../data/app-state.js';
 import type { TableLayout } from '../data/layout.js';
-import { pageTimes } from '../time-limits.js';
+import { pageTimes } from '../wire/time-limits.js';
 
 const maxPages = 10_000;
 

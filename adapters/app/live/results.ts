@@ -1,7 +1,7 @@
 /** Keeps the results that queries hold, finds them for others, and notices when they are stale. */
 import type { Key } from '../../store/index.js';
-import type { Answer } from '../answer.js';
-import { isRefusal } from '../errors.js';
+import type { Answer } from '../wire/answer.js';
+import { isRefusal } from '../wire/errors.js';
 import { Dependencies } from './dependencies.js';
 import type { EarlierState } from './earlier-state.js';
 import type { QueryCall, QueryResult, Result } from './evaluation.js';

@@ -2,7 +2,7 @@
 import type { TimestampProvider } from 'rxjs';
 import { Reader } from '../data/reader.js';
 import { codeAndMessage } from '../last-errors.js';
-import { procedureOf } from '../procedures.js';
+import { procedureOf } from '../model/procedures.js';
 import { RanTooLong } from '../run-limit.js';
 import type { Runtime } from '../runtime.js';
 import type { Ending } from '../statistics.js';

@@ -6,9 +6,9 @@ import type { SchedulerLike, Subscription } from 'rxjs';
 import { textCodec } from '../../codec/values.js';
 import type { ReplicaNode } from '../../replica/index.js';
 import { digestOf } from '../../replica/index.js';
-import type { Answer } from '../answer.js';
-import { encodeAnswer, failure } from '../answer.js';
-import { AppError, codes, publicError } from '../errors.js';
+import type { Answer } from '../wire/answer.js';
+import { encodeAnswer, failure } from '../wire/answer.js';
+import { AppError, codes, publicError } from '../wire/errors.js';
 import type {
   ClientFrame,
   CommandFrame,
@@ -16,14 +16,14 @@ import type {
   HelloFrame,
   Pong,
   SubscribeFrame,
-} from '../frames.js';
-import { closeCodes } from '../frames.js';
+} from '../wire/frames.js';
+import { closeCodes } from '../wire/frames.js';
 import type { CallOutcome } from '../leader/calls.js';
 import type { Runtime } from '../runtime.js';
 import type { Slices } from '../../clock/slices.js';
-import { pageTimes } from '../time-limits.js';
-import type { Caller } from '../users.js';
-import { limitError } from '../users.js';
+import { pageTimes } from '../wire/time-limits.js';
+import type { Caller } from '../model/users.js';
+import { limitError } from '../model/users.js';
 import type { Budget, ReadBudget } from './budgets.js';
 import { afterRefusal, unstored } from './command-stream.js';
 import type { Gateway } from './gateway.js';

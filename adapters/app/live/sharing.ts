@@ -1,10 +1,10 @@
 /** The guards of a `shared` query. All that they pass to the body becomes part of its key. */
 import { toKey } from '../../store/index.js';
 import type { Fields } from '../data/rows.js';
-import type { Code } from '../guards.js';
-import { passGuards } from '../guards.js';
-import { isEqual } from '../patch.js';
-import { plainValues } from '../users.js';
+import type { Code } from '../model/guards.js';
+import { passGuards } from '../model/guards.js';
+import { isEqual } from '../wire/patch.js';
+import { plainValues } from '../model/users.js';
 
 interface Context {
   readonly db: object;

@@ -6,9 +6,9 @@ import type { Observable, SchedulerLike } from 'rxjs';
 import { takeUntil, timer } from 'rxjs';
 import { maxDelayMs } from '../../clock/turn-scheduler.js';
 import { toKey } from '../../store/index.js';
-import { failure } from '../answer.js';
+import { failure } from '../wire/answer.js';
 import type { RanTooLong } from '../run-limit.js';
-import { queryTimes } from '../time-limits.js';
+import { queryTimes } from '../wire/time-limits.js';
 import type { QueryCall, Result } from './evaluation.js';
 import { waiting } from './evaluation.js';
 

@@ -1,16 +1,16 @@
 /** The live queries of one session, within the limits of its user. */
 import { Subscription } from 'rxjs';
 import { toKey } from '../../store/index.js';
-import type { Answer } from '../answer.js';
-import { encodeAnswer, failure } from '../answer.js';
-import { AppError } from '../errors.js';
-import type { FrameId, SubscribeFrame } from '../frames.js';
-import { pageSizes } from '../frames.js';
+import type { Answer } from '../wire/answer.js';
+import { encodeAnswer, failure } from '../wire/answer.js';
+import { AppError } from '../wire/errors.js';
+import type { FrameId, SubscribeFrame } from '../wire/frames.js';
+import { pageSizes } from '../wire/frames.js';
 import type { CallOutcome } from '../leader/calls.js';
-import { procedureOf } from '../procedures.js';
-import { queryTimes } from '../time-limits.js';
-import type { Caller } from '../users.js';
-import { limitError, plainValues, reachable } from '../users.js';
+import { procedureOf } from '../model/procedures.js';
+import { queryTimes } from '../wire/time-limits.js';
+import type { Caller } from '../model/users.js';
+import { limitError, plainValues, reachable } from '../model/users.js';
 import type { Share } from './budgets.js';
 import type { QueryResult } from './evaluation.js';
 import { encodeInput } from './input.js';

@@ -4,7 +4,7 @@
  */
 import type { SchedulerLike } from 'rxjs';
 import { Subscription } from 'rxjs';
-import { queryTimes } from '../time-limits.js';
+import { queryTimes } from '../wire/time-limits.js';
 import type { Result } from './evaluation.js';
 import type { Batch } from './round.js';
 

@@ -1,6 +1,6 @@
 /** Compares a value with the last one of a page, once for all pages that have both. */
-import type { Answer } from '../answer.js';
-import { diff } from '../patch.js';
+import type { Answer } from '../wire/answer.js';
+import { diff } from '../wire/patch.js';
 
 export type Value = Exclude<Answer, { type: 'error' }>;
 

@@ -1,6 +1,6 @@
 /** Warnings that pages can cause at any rate. */
 import type { TimestampProvider } from 'rxjs';
-import { nodeTimes } from '../time-limits.js';
+import { nodeTimes } from '../wire/time-limits.js';
 
 export type RareWarning = (subject: string, text: () => string) => void;
 

@@ -5,7 +5,7 @@ import type { MigrationCounts, MigrationProgress } from '../data/indexes.js';
 import type { TableLayout } from '../data/layout.js';
 import { keyOfText, ownKeys } from '../data/layout.js';
 import type { Draft } from '../leader/draft.js';
-import { plainValues } from '../users.js';
+import { plainValues } from '../model/users.js';
 
 /** Includes the writes that are not applied yet. */
 export function progressIn(draft: Draft, { name }: TableLayout): MigrationProgress {

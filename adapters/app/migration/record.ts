@@ -7,8 +7,8 @@ import type { MigrationCounts } from '../data/indexes.js';
 import type { TableLayout } from '../data/layout.js';
 import { keyOfText } from '../data/layout.js';
 import type { Draft } from '../leader/draft.js';
-import { synchronous } from '../schema.js';
-import type { Migration } from '../table.js';
+import { synchronous } from '../model/schema.js';
+import type { Migration } from '../model/table.js';
 
 export class RecordMigration {
   readonly table: Table;

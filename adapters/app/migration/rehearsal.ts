@@ -18,7 +18,7 @@ import { recordsPerBatch } from '../leader/migration-batch.js';
 import type { RunLimit } from '../run-limit.js';
 import { RanTooLong } from '../run-limit.js';
 import { Statistics } from '../statistics.js';
-import { nodeTimes } from '../time-limits.js';
+import { nodeTimes } from '../wire/time-limits.js';
 import { messageWithTrigger } from '../trigger/blame.js';
 import { updateTriggers } from '../trigger/entries.js';
 import type { TriggerReporting } from '../trigger/queue.js';

@@ -4,7 +4,7 @@
  */
 import { Table } from '../data/database.js';
 import type { TableLayout } from '../data/layout.js';
-import { AppError, codes } from '../errors.js';
+import { AppError, codes } from '../wire/errors.js';
 import type { Draft } from '../leader/draft.js';
 import { messageWithTrigger } from '../trigger/blame.js';
 import { openPlaceOf, progressIn, storeProgress } from './progress.js';

@@ -24,7 +24,7 @@ import { abilities, lacking } from '../../replica/index.js';
 import { atDeadlines } from '../../store/index.js';
 import type { TransactionPipeline } from '../leader/pipeline.js';
 import type { Runtime } from '../runtime.js';
-import { triggerTimes } from '../time-limits.js';
+import { triggerTimes } from '../wire/time-limits.js';
 import { Pass } from './pass.js';
 import { waitingNotice } from './status.js';
 

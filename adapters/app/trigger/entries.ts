@@ -1,9 +1,9 @@
 /** The leader's writes to the entries at `$triggers`. See registry.ts. */
 import { withPrefix } from '../../store/index.js';
 import { ownKeys } from '../data/layout.js';
-import { AppError, codes } from '../errors.js';
+import { AppError, codes } from '../wire/errors.js';
 import type { Draft } from '../leader/draft.js';
-import { plainValues } from '../users.js';
+import { plainValues } from '../model/users.js';
 import type { StoredTrigger, TriggerId } from './registry.js';
 import { decodeTriggers, findTrigger } from './registry.js';
 

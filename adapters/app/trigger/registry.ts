@@ -10,13 +10,13 @@ import { valueOf } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { ownKeys } from '../data/layout.js';
 import type { Reader } from '../data/reader.js';
-import type { App } from '../define.js';
+import type { App } from '../model/define.js';
 import { isMarked } from '../data/chain.js';
-import { namesOf } from '../procedures.js';
-import { plainValues } from '../users.js';
-import type { DeclaredTrigger, Trigger } from './define.js';
-import { triggersOf } from './define.js';
-import type { TriggerState } from './trigger-state.js';
+import { namesOf } from '../model/procedures.js';
+import { plainValues } from '../model/users.js';
+import type { DeclaredTrigger, Trigger } from '../model/trigger.js';
+import { triggersOf } from '../model/trigger.js';
+import type { TriggerState } from '../model/trigger-state.js';
 
 /** With another name or table, it is another trigger. */
 export type TriggerId = Pick<DeclaredTrigger, 'name' | 'table'>;

@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import type { TableSummary } from '../../app/admin/reads.js';
 import { timersTable } from '../../app/data/layout.js';
-import { AppError } from '../../app/errors.js';
+import { AppError } from '../../app/wire/errors.js';
 import { stripControlChars, stripControlCharsInLines, table, toJson } from '../../codec/text.js';
 import { textOf } from '../../key-value/json-text.js';
 import type { ClientFlags } from '../client-commands.js';

@@ -1,6 +1,6 @@
 /** What `export` does with an app: it writes the records of one revision as JSON Lines. */
 import { adminCodes } from '../../app/admin/errors.js';
-import { AppError } from '../../app/errors.js';
+import { AppError } from '../../app/wire/errors.js';
 import { isStandardOutput } from '../../server/output-file.js';
 import { writeExport } from '../export-output.js';
 import { InputError, UsageError } from '../input.js';

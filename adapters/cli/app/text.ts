@@ -7,8 +7,8 @@ import {
   requireExactIntegers,
   tagExamples,
 } from '../../app/admin/record-text.js';
-import type { ErrorFields } from '../../app/errors.js';
-import { codes } from '../../app/errors.js';
+import type { ErrorFields } from '../../app/wire/errors.js';
+import { codes } from '../../app/wire/errors.js';
 import { stripControlChars, toText } from '../../codec/text.js';
 import { errorMessage } from '../../errors.js';
 import { TooLarge } from '../../key-value/input.js';

@@ -1,5 +1,5 @@
 /** Makes records of the rows that another system has written. */
-import type { JsonSchema } from '../../app/admin/json-schema.js';
+import type { JsonSchema } from '../../app/model/json-schema.js';
 import type { Fields } from '../../app/data/rows.js';
 import { errorMessage } from '../../errors.js';
 import { InputError } from '../input.js';

@@ -1,5 +1,5 @@
 /** What a table's schema allows at one place of a record. */
-import type { JsonSchema } from '../../app/admin/json-schema.js';
+import type { JsonSchema } from '../../app/model/json-schema.js';
 import { fieldOf } from '../../app/data/rows.js';
 
 const typeNames: Readonly<Record<string, string>> = {

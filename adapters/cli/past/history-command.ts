@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { recordText } from '../../app/admin/record-text.js';
 import { timersTable } from '../../app/data/layout.js';
-import { plainValues } from '../../app/users.js';
+import { plainValues } from '../../app/model/users.js';
 import type { Version } from '../../archive/index.js';
 import { printable } from '../../codec/text.js';
 import { toKey } from '../../store/index.js';

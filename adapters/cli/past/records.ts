@@ -9,7 +9,7 @@ import { recordText } from '../../app/admin/record-text.js';
 import { decodeRecord } from '../../app/data/app-state.js';
 import type { MigrationProgress } from '../../app/data/indexes.js';
 import { keyOfText, ownKeys, textOfKey, timersTable } from '../../app/data/layout.js';
-import { AppError } from '../../app/errors.js';
+import { AppError } from '../../app/wire/errors.js';
 import type { Range, Records, StoredRecord } from '../../store/index.js';
 import { allKeys, intersect, keyAfter, keyOf, revisionOf, withPrefix } from '../../store/index.js';
 import type { RecordReader } from '../app/reader.js';

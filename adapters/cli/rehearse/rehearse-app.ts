@@ -9,7 +9,7 @@ import type { TableLayout } from '../../app/data/layout.js';
 import { textOfKey, timersTable } from '../../app/data/layout.js';
 import { isAtOddsWithData, noticeOf } from '../../app/data/notices.js';
 import { Reader } from '../../app/data/reader.js';
-import type { App } from '../../app/define.js';
+import type { App } from '../../app/model/define.js';
 import { AppRehearsal } from '../../app/migration/rehearsal.js';
 import { RunLimit } from '../../app/run-limit.js';
 import { watchdogOf } from '../../app/watchdog.js';

@@ -1,7 +1,7 @@
 /** The timers, tasks and crons in the snapshot of an app, and the hold on them. */
 import { ownKeys, timersTable } from '../../app/data/layout.js';
 import type { Timer } from '../../app/leader/context.js';
-import { plainValues } from '../../app/users.js';
+import { plainValues } from '../../app/model/users.js';
 import { stripControlChars, table } from '../../codec/text.js';
 import type { Pieces } from '../../replica/index.js';
 import { keyOf, scanSnapshot, snapshotWith, valueOf, withPrefix } from '../../store/index.js';

@@ -2,7 +2,7 @@
 import type { Observable } from 'rxjs';
 import { WebSocket } from 'ws';
 import { AppError, connect } from '../../../adapters/app/client/connect.js';
-import { codes } from '../../../adapters/app/errors.js';
+import { codes } from '../../../adapters/app/wire/errors.js';
 import { callIds } from '../../deployment/app-ledger.js';
 import type { HistoryFile } from '../history-file.js';
 import type { Entry } from './journal.js';

@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { parseRecord } from '../../../adapters/app/admin/record-text.js';
 import { defineApp } from '../../../adapters/app/index.js';
 import { startApp } from '../../../adapters/app/node.js';
-import type { TableDefinitions } from '../../../adapters/app/table.js';
+import type { TableDefinitions } from '../../../adapters/app/model/table.js';
 import { AdminClient } from '../../../adapters/cli/app/admin-client.js';
 import type { ImportOptions } from '../../../adapters/cli/app/import.js';
 import { RecordImport } from '../../../adapters/cli/app/import.js';

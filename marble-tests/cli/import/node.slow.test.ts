@@ -4,7 +4,7 @@ import { expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { recordText, requireRoom } from '../../../adapters/app/admin/record-text.js';
 import { table } from '../../../adapters/app/index.js';
-import { plainValues } from '../../../adapters/app/users.js';
+import { plainValues } from '../../../adapters/app/model/users.js';
 import { AdminClient } from '../../../adapters/cli/app/admin-client.js';
 import { RecordImport } from '../../../adapters/cli/app/import.js';
 import { openApp } from './app.js';

@@ -1,6 +1,6 @@
 /** The list of pending work, and the hold, on snapshots of several pieces. */
 import { expect, it } from 'vitest';
-import { plainValues } from '../../../adapters/app/users.js';
+import { plainValues } from '../../../adapters/app/model/users.js';
 import {
   describeWork,
   pendingWorkIn,

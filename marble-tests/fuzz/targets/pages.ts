@@ -2,9 +2,9 @@
 import { firstValueFrom } from 'rxjs';
 import { vi } from 'vitest';
 import { z } from 'zod';
-import type { ClientFrame, ServerFrame } from '../../../adapters/app/frames.js';
+import type { ClientFrame, ServerFrame } from '../../../adapters/app/wire/frames.js';
 import { defineApp, Refused, table } from '../../../adapters/app/index.js';
-import { applyPatch } from '../../../adapters/app/patch.js';
+import { applyPatch } from '../../../adapters/app/wire/patch.js';
 import type { Random } from '../../../adapters/testing/simulation/faults.js';
 import { AttachedApp } from '../attached-app.js';
 import { texts } from '../dictionary.js';

@@ -118,7 +118,7 @@ export const apps: readonly Mutant[] = [
   {
     name: 'a patch joins pieces that are not adjacent',
     failure: 'H19',
-    file: 'adapters/app/patch.ts',
+    file: 'adapters/app/wire/patch.ts',
     before: 'run[0] + run[1] === from',
     after: 'run[0] + run[1] <= from',
     scenario: { app: 'a busy board' },

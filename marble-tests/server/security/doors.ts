@@ -4,7 +4,7 @@
  */
 import type { Rows } from '../../../adapters/app/admin/reads.js';
 import { encodeBatch } from '../../../adapters/app/leader/calls.js';
-import { plainValues } from '../../../adapters/app/users.js';
+import { plainValues } from '../../../adapters/app/model/users.js';
 import type { Request } from '../../../adapters/key-value/protocol.js';
 import { toNodeRequest, toStoreAnswer } from '../../../adapters/key-value/protocol.js';
 import type { NodeAnswer, NodeRequest } from '../../../adapters/replica/protocol.js';

@@ -11,7 +11,7 @@ import type { Fields } from '../../data/rows.js';
 import { fieldOf, hasFields } from '../../data/rows.js';
 import { rowOf } from '../../data/selection.js';
 import type { Timer } from '../../leader/context.js';
-import { timerTimes } from '../../time-limits.js';
+import { timerTimes } from '../../wire/time-limits.js';
 
 export type Entry = readonly [key: string, stored: StoredRecord];
 type Cells = Pick<Sheet, 'columns' | 'rows'>;

@@ -6,7 +6,7 @@ import type { Key, Range, Records } from '../../../store/index.js';
 import { withPrefix } from '../../../store/index.js';
 import type { IndexLayout } from '../../data/layout.js';
 import { keyOfValue, startOfText } from '../../data/layout.js';
-import { AppError, codes } from '../../errors.js';
+import { AppError, codes } from '../../wire/errors.js';
 
 export interface Found {
   readonly range: Range;

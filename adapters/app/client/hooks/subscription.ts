@@ -1,7 +1,7 @@
 /** The subscription of a component. All hooks for queries use it. */
 import { useEffect, useMemo, useState } from 'react';
 import type { Observable, Subscription } from 'rxjs';
-import { AppError, codes, Refused } from '../../errors.js';
+import { AppError, codes, Refused } from '../../wire/errors.js';
 import { queryOf, targetOf } from '../api.js';
 import { Cell, useCell } from './cell.js';
 

@@ -1,5 +1,5 @@
 import { useCallback, useState } from 'react';
-import type { AppError } from '../../errors.js';
+import type { AppError } from '../../wire/errors.js';
 import { Cell, useCell } from './cell.js';
 
 export interface CommandState<Args extends unknown[], Result> {

@@ -1,6 +1,6 @@
 import { useEffect, useSyncExternalStore } from 'react';
 import type { Observable } from 'rxjs';
-import type { Refused } from '../../errors.js';
+import type { Refused } from '../../wire/errors.js';
 import { targetOf } from '../api.js';
 import type { Preloaded } from '../preload.js';
 import type { AnyQuery, QueryState, Skippable } from './subscription.js';

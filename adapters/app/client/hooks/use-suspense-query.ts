@@ -9,8 +9,8 @@ import {
   throwIfEmpty,
   timer,
 } from 'rxjs';
-import type { Refused } from '../../errors.js';
-import { AppError, codes } from '../../errors.js';
+import type { Refused } from '../../wire/errors.js';
+import { AppError, codes } from '../../wire/errors.js';
 import type { AnyQuery, QueryState } from './subscription.js';
 import { keyOf, openQuery, stateAfter, stateOf, useSubscription } from './subscription.js';
 import { recoverable } from './use-recovery.js';

@@ -1,7 +1,7 @@
 /** The types of `trigger`, and the check of its arguments. */
 import { ConfigError } from '../../../lib/config.js';
-import type { CommandContext, Procedure, Procedures } from '../define.js';
-import type { CommandDatabase, RowOf, TableDefinitions } from '../table.js';
+import type { CommandContext, Procedure, Procedures } from './define.js';
+import type { CommandDatabase, RowOf, TableDefinitions } from './table.js';
 
 /** A trigger has no user, so it schedules only internal commands and tasks. */
 export type TriggerContext<Tables extends TableDefinitions> = Pick<

@@ -2,7 +2,7 @@
  * The difference between two JSON values. It builds a list from pieces of the old one, so a move is
  * as small as a change. An object counts as the list of its entries, which keeps their order.
  */
-import { isRecord } from '../codec/realms.js';
+import { isRecord } from '../../codec/realms.js';
 
 export type Patch = readonly Piece[];
 

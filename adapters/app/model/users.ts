@@ -1,10 +1,10 @@
 /** Who calls, and what one user may take of a node. */
-import { ConfigError } from '../../lib/config.js';
-import { valueCodec } from '../codec/values.js';
-import { freeze } from '../codec/freeze.js';
+import { ConfigError } from '../../../lib/config.js';
+import { valueCodec } from '../../codec/values.js';
+import { freeze } from '../../codec/freeze.js';
 import type { App, Kind, Procedure } from './define.js';
 import { procedureOf } from './procedures.js';
-import { AppError, codes } from './errors.js';
+import { AppError, codes } from '../wire/errors.js';
 import { plainData } from './plain-data.js';
 import { parse, summaryOf } from './schema.js';
 

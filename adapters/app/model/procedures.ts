@@ -1,11 +1,11 @@
 /** Names, checks and finds the procedures of an app. */
-import { ConfigError } from '../../lib/config.js';
-import { maxDelayMs } from '../clock/turn-scheduler.js';
+import { ConfigError } from '../../../lib/config.js';
+import { maxDelayMs } from '../../clock/turn-scheduler.js';
 import type { App, Group, Procedure, Procedures } from './define.js';
 import { partsOf } from './guards.js';
 import { asyncError, isSchema } from './schema.js';
 import type { TableDefinitions } from './table.js';
-import { triggersOf } from './trigger/define.js';
+import { triggersOf } from './trigger.js';
 
 /** By their whole names, such as `cards.list`. Throws a ConfigError. */
 export function proceduresOf(root: Group, tables: TableDefinitions): Procedures {

@@ -1,6 +1,6 @@
 /** Defines an app: its users, tables, commands, queries, tasks and triggers. */
 import type { ObservableInput } from 'rxjs';
-import { ConfigError } from '../../lib/config.js';
+import { ConfigError } from '../../../lib/config.js';
 import type { Code, Guarded } from './guards.js';
 import { guarded } from './guards.js';
 import { proceduresOf, requireSchema } from './procedures.js';
@@ -13,8 +13,8 @@ import type {
   ReadOnlyDatabase,
   TableDefinitions,
 } from './table.js';
-import type { DefineTrigger } from './trigger/define.js';
-import { triggerFrom } from './trigger/define.js';
+import type { DefineTrigger } from './trigger.js';
+import { triggerFrom } from './trigger.js';
 
 export interface QueryContext<User, Tables extends TableDefinitions> {
   readonly db: ReadOnlyDatabase<Tables>;

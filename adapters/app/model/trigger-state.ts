@@ -1,5 +1,5 @@
 /** Lets queries and commands ask whether they can rely on a trigger. */
-import type { Trigger } from './define.js';
+import type { Trigger } from './trigger.js';
 
 export interface TriggerState {
   /** The trigger has begun. With `existing`, its pass has also ended. */

@@ -1,8 +1,8 @@
 /** Declares a cron in the definition of an app. */
 import { ConfigError } from '../../../lib/config.js';
-import { calendarOf } from '../calendar.js';
-import type { Procedure } from '../define.js';
-import { parse } from '../schema.js';
+import { calendarOf } from './calendar.js';
+import type { Procedure } from './define.js';
+import { parse } from './schema.js';
 
 export interface CronOptions {
   /** Such as `Europe/Berlin`. Default `UTC`. */

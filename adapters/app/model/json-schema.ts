@@ -1,6 +1,6 @@
 /** Tells the types of a table's fields, as far as the public interface of its schema does. */
 import type { StandardJSONSchemaV1 } from '@standard-schema/spec';
-import type { Schema } from '../schema.js';
+import type { Schema } from './schema.js';
 
 /** The part of JSON Schema that an import reads, with the further types `date` and `bigint`. */
 export interface JsonSchema {

@@ -1,10 +1,10 @@
 /** Checks values with any Standard Schema, and turns results into JSON. */
 import type { StandardSchemaV1 } from '@standard-schema/spec';
-import { isPromise } from '../codec/realms.js';
-import { errorMessage } from '../errors.js';
-import type { InputIssue } from './errors.js';
-import { AppError, codes, maxDetailLength } from './errors.js';
-import { textOfPath } from './json.js';
+import { isPromise } from '../../codec/realms.js';
+import { errorMessage } from '../../errors.js';
+import type { InputIssue } from '../wire/errors.js';
+import { AppError, codes, maxDetailLength } from '../wire/errors.js';
+import { textOfPath } from '../wire/json.js';
 
 /** Any Standard Schema, such as one of zod, valibot or ArkType. */
 export type Schema<Input = unknown, Output = Input> = StandardSchemaV1<Input, Output>;
