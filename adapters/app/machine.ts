@@ -22,7 +22,7 @@ import { onEach, plainService } from '../replica/index.js';
 import { stateOf } from '../store/index.js';
 import type { Edit } from './admin/edits.js';
 import { editCall, runEdits } from './admin/edits.js';
-import { fireCrons } from './cron/firings.js';
+import { fireCrons } from './leader/crons.js';
 import { onlyCommands } from './data/app-state.js';
 import { isAtOddsWithData, noticeOf, unreadinessOf } from './data/notices.js';
 import { patienceMsFor } from './leader/announcements.js';
@@ -40,12 +40,12 @@ import { rankByProgram } from './leader/rank.js';
 import type { CallAs } from './leader/task-attempt.js';
 import { Tasks } from './leader/tasks.js';
 import { Timers } from './leader/timers.js';
-import { warnOfMissingFields } from './missing-fields.js';
-import type { Runtime } from './runtime.js';
+import { warnOfMissingFields } from './run/missing-fields.js';
+import type { Runtime } from './run/runtime.js';
 import { nodeTimes, queryTimes } from './wire/time-limits.js';
-import { runTriggers } from './trigger/duties.js';
-import { dismissCall, dismissTrigger } from './trigger/entries.js';
-import { triggerStatuses } from './trigger/status.js';
+import { runTriggers } from './leader/trigger-duties.js';
+import { dismissCall, dismissTrigger } from './leader/trigger-entries.js';
+import { triggerStatuses } from './data/trigger-status.js';
 
 export interface AppMachine extends Machine {
   /** Subscribe before an orderly stop. Completes when the node may stop. */

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { defineApp, table } from '../../adapters/app/index.js';
 import { CodeRunner } from '../../adapters/app/leader/code-runner.js';
-import { RanTooLong } from '../../adapters/app/run-limit.js';
+import { RanTooLong } from '../../adapters/app/run/run-limit.js';
 import type { AppClusterOptions } from '../../adapters/testing/app-cluster.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 

@@ -4,7 +4,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { defineApp, Refused, table } from '../../adapters/app/index.js';
 import { startApp } from '../../adapters/app/node.js';
-import { Tally } from '../../adapters/app/statistics.js';
+import { Tally } from '../../adapters/app/run/statistics.js';
 import { freeAddresses } from '../free-addresses.js';
 import { newFolder, patiently, PlainPage, serve } from './served.js';
 

@@ -4,7 +4,7 @@ import { onTestFinished } from 'vitest';
 import type { ServerFrame } from '../../adapters/app/wire/frames.js';
 import type { App, AppError, ReadOnlyDatabase } from '../../adapters/app/index.js';
 import type { LocalApp } from '../../adapters/app/local.js';
-import type { Runtime } from '../../adapters/app/runtime.js';
+import type { Runtime } from '../../adapters/app/run/runtime.js';
 import { callerOf } from '../../adapters/app/model/users.js';
 import type { AppClusterOptions } from '../../adapters/testing/app-cluster.js';
 import { AppCluster } from '../../adapters/testing/app-cluster.js';

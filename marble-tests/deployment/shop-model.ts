@@ -1,7 +1,7 @@
 /** Compares the totals of the shop's triggers with a scan, after each transaction. */
 import { decodeRecord } from '../../adapters/app/data/app-state.js';
 import { ownKeys } from '../../adapters/app/data/layout.js';
-import type { StoredTrigger } from '../../adapters/app/trigger/registry.js';
+import type { StoredTrigger } from '../../adapters/app/data/triggers.js';
 import type { TriggerState } from '../../adapters/app/model/trigger-state.js';
 import { keyOf as keyOfRecord, revisionOf, withPrefix } from '../../adapters/store/index.js';
 import type { Store } from '../../adapters/store/store.js';

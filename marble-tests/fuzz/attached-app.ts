@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import { Duplex } from 'node:stream';
 import { VirtualTimeScheduler } from 'rxjs';
 import { WebSocket } from 'ws';
-import { attach } from '../../adapters/app/attach.js';
+import { attach } from '../../adapters/app/live/attach.js';
 import type { App } from '../../adapters/app/index.js';
 import type { Sessions } from '../../adapters/app/live/sessions.js';
 import type { AppClusterOptions } from '../../adapters/testing/app-cluster.js';

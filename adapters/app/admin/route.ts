@@ -6,7 +6,7 @@ import type { Identity, Reply, Route, ServerEvent } from '../../server/index.js'
 import { jsonReply } from '../../server/index.js';
 import { timersTable } from '../data/layout.js';
 import { AppError, codes } from '../wire/errors.js';
-import type { Dismissal } from '../trigger/entries.js';
+import type { Dismissal } from '../leader/trigger-entries.js';
 import type { Admin } from './admin.js';
 import type { Edited } from './edits.js';
 import { adminCodes } from './errors.js';

@@ -10,7 +10,7 @@ import type { Key, OpenPageFile, Records, Store, StoredRecord } from '../../stor
 import { createStore, valueOf } from '../../store/index.js';
 import type { App } from '../model/define.js';
 import { AppError, codes } from '../wire/errors.js';
-import { TriggerRegistry } from '../trigger/registry.js';
+import { TriggerRegistry } from './triggers.js';
 import { plainValues } from '../model/users.js';
 import type { MigrationProgress } from './indexes.js';
 import { Indexes } from './indexes.js';

@@ -2,7 +2,7 @@
 import type { Key } from '../../store/index.js';
 import { allKeys, keyAfter, keyOf, withPrefix } from '../../store/index.js';
 import { timerTimes } from '../wire/time-limits.js';
-import { triggerMismatches, triggerNotices } from '../trigger/status.js';
+import { triggerMismatches, triggerNotices } from './trigger-status.js';
 import type { AppState } from './app-state.js';
 import { fillText } from './app-state.js';
 import type { MigrationFailure } from './indexes.js';

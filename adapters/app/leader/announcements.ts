@@ -7,7 +7,7 @@ import { concatWith, defer, finalize, NEVER, shareReplay, switchMap } from 'rxjs
 import type { Key } from '../../store/index.js';
 import { decodeRecord } from '../data/app-state.js';
 import { ownKeys } from '../data/layout.js';
-import type { Runtime } from '../runtime.js';
+import type { Runtime } from '../run/runtime.js';
 import { nodeTimes, patienceTimes } from '../wire/time-limits.js';
 import { plainValues } from '../model/users.js';
 import type { Commit, Leader } from './leader.js';

@@ -11,7 +11,7 @@ import type { Operation } from '../../store/index.js';
 import { encodeTransaction, valueOf } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { isIndexKey, ownKeys } from '../data/layout.js';
-import type { TriggerReporting } from '../trigger/queue.js';
+import type { TriggerReporting } from './trigger-queue.js';
 import { linkOf } from '../data/chain.js';
 import type { Write } from './draft.js';
 import { Draft } from './draft.js';

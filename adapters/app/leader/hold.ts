@@ -7,7 +7,7 @@ import { defer, filter, switchMap, take } from 'rxjs';
 import type { NodeView } from '../../replica/index.js';
 import { ownKeys } from '../data/layout.js';
 import { holdNotice } from '../data/notices.js';
-import type { Runtime } from '../runtime.js';
+import type { Runtime } from '../run/runtime.js';
 import type { Draft } from './draft.js';
 
 export const resumeCall = '$resume';

@@ -26,7 +26,7 @@ import { ownKeys, textOfKey } from '../data/layout.js';
 import type { App } from '../model/define.js';
 import { AppError, codes, isUnavailable } from '../wire/errors.js';
 import { procedureOf } from '../model/procedures.js';
-import type { Runtime } from '../runtime.js';
+import type { Runtime } from '../run/runtime.js';
 import { parseInput, synchronous } from '../model/schema.js';
 import { presenceTimes } from '../wire/time-limits.js';
 import { plainValues } from '../model/users.js';

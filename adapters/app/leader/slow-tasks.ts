@@ -2,7 +2,7 @@
 import type { MonoTypeOperatorFunction, SchedulerLike } from 'rxjs';
 import { interval, Observable } from 'rxjs';
 import type { Reader } from '../data/reader.js';
-import type { Runtime } from '../runtime.js';
+import type { Runtime } from '../run/runtime.js';
 import { taskTimes } from '../wire/time-limits.js';
 import type { Timer } from './context.js';
 import type { Draft } from './draft.js';

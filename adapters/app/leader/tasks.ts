@@ -26,7 +26,7 @@ import { onEach } from '../../replica/index.js';
 import { atDeadlines, toKey } from '../../store/index.js';
 import { Reader } from '../data/reader.js';
 import { AppError, codes } from '../wire/errors.js';
-import type { Runtime } from '../runtime.js';
+import type { Runtime } from '../run/runtime.js';
 import { taskTimes } from '../wire/time-limits.js';
 import { plainValues } from '../model/users.js';
 import { untilLogged } from './leader.js';

@@ -2,7 +2,7 @@
  * Gives equal results of one call the same object, so that their patch is computed once. If all
  * users pay for the same costly result, it advises `shared`.
  */
-import type { Runtime } from '../runtime.js';
+import type { Runtime } from '../run/runtime.js';
 import { queryTimes } from '../wire/time-limits.js';
 import type { QueryCall } from './evaluation.js';
 import type { Value } from './updates.js';

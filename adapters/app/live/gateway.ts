@@ -23,7 +23,7 @@ import { Lanes } from '../wire/frames.js';
 import { patienceMsFor } from '../leader/announcements.js';
 import type { Batch, CallOutcome } from '../leader/calls.js';
 import { decodeOutcomes, encodeBatch } from '../leader/calls.js';
-import type { Runtime } from '../runtime.js';
+import type { Runtime } from '../run/runtime.js';
 import { commandTimes, nodeTimes, pageTimes } from '../wire/time-limits.js';
 import type { Caller } from '../model/users.js';
 import { BatchSlots } from './batch-slots.js';

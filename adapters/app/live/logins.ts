@@ -4,7 +4,7 @@ import { merge, Observable } from 'rxjs';
 import type { ReadOptions } from '../../replica/index.js';
 import { isBookkeeping } from '../data/layout.js';
 import type { Reader, Reads } from '../data/reader.js';
-import type { Runtime } from '../runtime.js';
+import type { Runtime } from '../run/runtime.js';
 import { Dependencies } from './dependencies.js';
 import type { LoginRun } from './login-run.js';
 import { runsOfRequests, scopeOf } from './login-run.js';

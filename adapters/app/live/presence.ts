@@ -9,7 +9,7 @@ import type { CallOutcome } from '../leader/calls.js';
 import type { PresenceInput } from '../leader/holders.js';
 import { presenceCall } from '../leader/holders.js';
 import { procedureOf } from '../model/procedures.js';
-import type { Runtime } from '../runtime.js';
+import type { Runtime } from '../run/runtime.js';
 import { presenceTimes } from '../wire/time-limits.js';
 import type { Caller } from '../model/users.js';
 import { plainValues, serverFor } from '../model/users.js';

@@ -1,11 +1,11 @@
 /** Runs the stale queries of several sessions at one revision, in one or more time slices. */
 import type { TimestampProvider } from 'rxjs';
 import { Reader } from '../data/reader.js';
-import { codeAndMessage } from '../last-errors.js';
+import { codeAndMessage } from '../run/last-errors.js';
 import { procedureOf } from '../model/procedures.js';
-import { RanTooLong } from '../run-limit.js';
-import type { Runtime } from '../runtime.js';
-import type { Ending } from '../statistics.js';
+import { RanTooLong } from '../run/run-limit.js';
+import type { Runtime } from '../run/runtime.js';
+import type { Ending } from '../run/statistics.js';
 import type { EarlierState } from './earlier-state.js';
 import { EarlierReader } from './earlier-state.js';
 import type { EqualValues } from './equal-values.js';

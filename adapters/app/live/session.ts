@@ -19,7 +19,7 @@ import type {
 } from '../wire/frames.js';
 import { closeCodes } from '../wire/frames.js';
 import type { CallOutcome } from '../leader/calls.js';
-import type { Runtime } from '../runtime.js';
+import type { Runtime } from '../run/runtime.js';
 import type { Slices } from '../../clock/slices.js';
 import { pageTimes } from '../wire/time-limits.js';
 import type { Caller } from '../model/users.js';

@@ -22,7 +22,7 @@ import type { ReplicaNode } from '../../replica/index.js';
 import { changesUnder } from '../../store/index.js';
 import { ownKeys } from '../data/layout.js';
 import { closeCodes } from '../wire/frames.js';
-import type { Runtime } from '../runtime.js';
+import type { Runtime } from '../run/runtime.js';
 import { Slices } from '../../clock/slices.js';
 import { pageTimes } from '../wire/time-limits.js';
 import type { Caller } from '../model/users.js';

@@ -7,7 +7,7 @@ import { takeUntil, timer } from 'rxjs';
 import { maxDelayMs } from '../../clock/turn-scheduler.js';
 import { toKey } from '../../store/index.js';
 import { failure } from '../wire/answer.js';
-import type { RanTooLong } from '../run-limit.js';
+import type { RanTooLong } from '../run/run-limit.js';
 import { queryTimes } from '../wire/time-limits.js';
 import type { QueryCall, Result } from './evaluation.js';
 import { waiting } from './evaluation.js';

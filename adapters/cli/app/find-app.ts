@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
 import type { Command } from 'commander';
-import { defaultAddress } from '../../app/default-address.js';
+import { defaultAddress } from '../../app/admin/default-address.js';
 import type { Failure } from '../../rpc/protocol.js';
 import { failureError, isFailure } from '../../rpc/protocol.js';
 import { askStatus } from '../../server/ask-node.js';

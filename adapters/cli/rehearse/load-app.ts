@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { App } from '../../app/model/define.js';
-import { rehearsalVariable } from '../../app/migration/rehearsal-flag.js';
+import { rehearsalVariable } from '../../app/admin/rehearsal-flag.js';
 import { errorMessage } from '../../errors.js';
 import { InputError, UsageError } from '../input.js';
 

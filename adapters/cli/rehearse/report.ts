@@ -1,7 +1,7 @@
 /** The text that `rehearse --app` prints. */
-import { maxSlowRecords } from '../../app/migration/rehearsal.js';
-import type { MigrationReport, RecordOutcome, Sample } from '../../app/migration/rehearsal.js';
-import { describeCounts } from '../../app/migration/progress.js';
+import { maxSlowRecords } from '../../app/admin/rehearsal.js';
+import type { MigrationReport, RecordOutcome, Sample } from '../../app/admin/rehearsal.js';
+import { describeCounts } from '../../app/leader/migration-progress.js';
 import { stripControlChars } from '../../codec/text.js';
 import { pathOf, recordCount } from '../app/text.js';
 

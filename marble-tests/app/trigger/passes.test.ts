@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { triggerState } from '../../../adapters/app/index.js';
 import * as chain from '../../../adapters/app/data/chain.js';
-import { TriggerRegistry } from '../../../adapters/app/trigger/registry.js';
+import { TriggerRegistry } from '../../../adapters/app/data/triggers.js';
 import { app, query, revenue, Shop, trigger, version } from './shop.js';
 
 const existing = { existing: true };

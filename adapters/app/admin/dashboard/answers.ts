@@ -3,7 +3,7 @@ import { errorMessage } from '../../../errors.js';
 import type { AppRequest, PageAnswer } from '../../../server/index.js';
 import { maxAppFrameBytes } from '../../../server/index.js';
 import { AppError } from '../../wire/errors.js';
-import type { Runtime } from '../../runtime.js';
+import type { Runtime } from '../../run/runtime.js';
 import type { Admin } from '../admin.js';
 import type { Row } from '../reads.js';
 import { parseRecord, recordText } from '../record-text.js';

@@ -1,7 +1,7 @@
 /** An error text can quote any record, so it needs the right to read all of them. */
 import type { ErrorsRequest, PageAnswer } from '../../../server/index.js';
 import { allKeys } from '../../../store/index.js';
-import type { Runtime } from '../../runtime.js';
+import type { Runtime } from '../../run/runtime.js';
 import type { Admin } from '../admin.js';
 import { maySeeSecrets } from '../secret-rights.js';
 

@@ -21,21 +21,21 @@ import {
   timer,
 } from 'rxjs';
 import { WebSocketServer } from 'ws';
-import { ConfigError } from '../../lib/config.js';
-import { claimPath, reject } from '../network/websocket/upgrade.js';
-import { validateAllowedOrigin } from '../server/index.js';
-import { toJson } from '../codec/text.js';
-import { closeCodes } from './wire/frames.js';
-import type { LoginEvent } from './live/live-login.js';
-import { liveLogin, runPacer } from './live/live-login.js';
-import type { Handshake } from './live/login-run.js';
-import { LoginRun, runsOfRequests, scopeOf } from './live/login-run.js';
-import type { Sessions } from './live/sessions.js';
-import { SocketPeer } from './live/socket.js';
-import { rarely } from './live/warnings.js';
-import { pageTimes } from './wire/time-limits.js';
-import type { Caller } from './model/users.js';
-import { callerOf } from './model/users.js';
+import { ConfigError } from '../../../lib/config.js';
+import { claimPath, reject } from '../../network/websocket/upgrade.js';
+import { validateAllowedOrigin } from '../../server/index.js';
+import { toJson } from '../../codec/text.js';
+import { closeCodes } from '../wire/frames.js';
+import type { LoginEvent } from './live-login.js';
+import { liveLogin, runPacer } from './live-login.js';
+import type { Handshake } from './login-run.js';
+import { LoginRun, runsOfRequests, scopeOf } from './login-run.js';
+import type { Sessions } from './sessions.js';
+import { SocketPeer } from './socket.js';
+import { rarely } from './warnings.js';
+import { pageTimes } from '../wire/time-limits.js';
+import type { Caller } from '../model/users.js';
+import { callerOf } from '../model/users.js';
 
 type Nobody = null | undefined | false;
 

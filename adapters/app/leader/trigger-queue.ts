@@ -16,16 +16,16 @@ import type { TableLayout } from '../data/layout.js';
 import { textOfKey } from '../data/layout.js';
 import { copyOf, decodeRow, isSameRow } from '../data/rows.js';
 import { codes } from '../wire/errors.js';
-import { schedulingOf } from '../leader/context.js';
-import type { Draft } from '../leader/draft.js';
-import type { Runtime } from '../runtime.js';
-import { endingOf } from '../runtime.js';
+import { schedulingOf } from './context.js';
+import type { Draft } from './draft.js';
+import type { Runtime } from '../run/runtime.js';
+import { endingOf } from '../run/runtime.js';
 import { synchronous } from '../model/schema.js';
-import { blame } from './blame.js';
+import { blame } from '../run/blame.js';
 import type { DeclaredTrigger, TriggerChange } from '../model/trigger.js';
-import { changeTrigger, triggersIn } from './entries.js';
-import type { StoredTrigger } from './registry.js';
-import { cursorKey, decodeCursor, findTrigger } from './registry.js';
+import { changeTrigger, triggersIn } from './trigger-entries.js';
+import type { StoredTrigger } from '../data/triggers.js';
+import { cursorKey, decodeCursor, findTrigger } from '../data/triggers.js';
 
 /** The triggers of a command's own write have the depth 1. */
 const maxDepth = 32;

@@ -22,11 +22,11 @@ import { uniqueNodes } from '../../../lib/cluster-config.js';
 import type { Members, NodeView } from '../../replica/index.js';
 import { abilities, lacking } from '../../replica/index.js';
 import { atDeadlines } from '../../store/index.js';
-import type { TransactionPipeline } from '../leader/pipeline.js';
-import type { Runtime } from '../runtime.js';
+import type { TransactionPipeline } from './pipeline.js';
+import type { Runtime } from '../run/runtime.js';
 import { triggerTimes } from '../wire/time-limits.js';
-import { Pass } from './pass.js';
-import { waitingNotice } from './status.js';
+import { Pass } from './trigger-pass.js';
+import { waitingNotice } from '../data/trigger-status.js';
 
 /** Subscribe for each term of this leader. */
 export function runTriggers(

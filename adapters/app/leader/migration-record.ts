@@ -6,7 +6,7 @@ import { Table } from '../data/database.js';
 import type { MigrationCounts } from '../data/indexes.js';
 import type { TableLayout } from '../data/layout.js';
 import { keyOfText } from '../data/layout.js';
-import type { Draft } from '../leader/draft.js';
+import type { Draft } from './draft.js';
 import { synchronous } from '../model/schema.js';
 import type { Migration } from '../model/table.js';
 

@@ -12,17 +12,17 @@ import { nextFiring } from '../model/calendar.js';
 import { Reader } from '../data/reader.js';
 import type { App, Procedure } from '../model/define.js';
 import { AppError, codes } from '../wire/errors.js';
-import { untilLogged } from '../leader/leader.js';
-import type { TransactionPipeline } from '../leader/pipeline.js';
-import type { Repetition, Timer } from '../leader/context.js';
-import { setCron, setTimer, timersOf } from '../leader/context.js';
-import type { Draft } from '../leader/draft.js';
-import type { NewId } from '../leader/timer-ids.js';
-import { hashOf } from '../leader/timer-ids.js';
-import type { Entry, Failure } from '../leader/timer-queue.js';
-import { pageOf, queueOf, timerChanges } from '../leader/timer-queue.js';
+import { untilLogged } from './leader.js';
+import type { TransactionPipeline } from './pipeline.js';
+import type { Repetition, Timer } from './context.js';
+import { setCron, setTimer, timersOf } from './context.js';
+import type { Draft } from './draft.js';
+import type { NewId } from './timer-ids.js';
+import { hashOf } from './timer-ids.js';
+import type { Entry, Failure } from './timer-queue.js';
+import { pageOf, queueOf, timerChanges } from './timer-queue.js';
 import { namesOf, procedureOf } from '../model/procedures.js';
-import type { Runtime } from '../runtime.js';
+import type { Runtime } from '../run/runtime.js';
 import { cronTimes } from '../wire/time-limits.js';
 
 /** The keys of other timers begin with a letter. */

@@ -1,9 +1,9 @@
 /** Describes the triggers for the status of a node. */
 import type { TriggerStatus } from '../../replica/index.js';
 import { withPrefix } from '../../store/index.js';
-import type { AppState } from '../data/app-state.js';
-import type { TriggerId, TriggerRegistry } from './registry.js';
-import { cursorKey, decodeCursor, findTrigger } from './registry.js';
+import type { AppState } from './app-state.js';
+import type { TriggerId, TriggerRegistry } from './triggers.js';
+import { cursorKey, decodeCursor, findTrigger } from './triggers.js';
 
 export function triggerStatuses(state: AppState): TriggerStatus[] {
   const { declared, stored, absent, hasOlderWrites } = state.triggers;

@@ -13,17 +13,17 @@ import type { TableLayout } from '../data/layout.js';
 import { textOfKey } from '../data/layout.js';
 import { decodeRow } from '../data/rows.js';
 import { AppError, codes, isUnavailable } from '../wire/errors.js';
-import type { Work } from '../leader/attempts.js';
-import type { Draft } from '../leader/draft.js';
-import type { TransactionPipeline } from '../leader/pipeline.js';
-import type { Runtime } from '../runtime.js';
+import type { Work } from './attempts.js';
+import type { Draft } from './draft.js';
+import type { TransactionPipeline } from './pipeline.js';
+import type { Runtime } from '../run/runtime.js';
 import { triggerTimes } from '../wire/time-limits.js';
 import { plainValues } from '../model/users.js';
-import { blame, triggerOf } from './blame.js';
+import { blame, triggerOf } from '../run/blame.js';
 import type { DeclaredTrigger } from '../model/trigger.js';
-import { changeTrigger, triggersIn } from './entries.js';
-import type { Cursor } from './registry.js';
-import { cursorKey, decodeCursor, findTrigger } from './registry.js';
+import { changeTrigger, triggersIn } from './trigger-entries.js';
+import type { Cursor } from '../data/triggers.js';
+import { cursorKey, decodeCursor, findTrigger } from '../data/triggers.js';
 
 /** A batch also ends by its size and time. */
 const recordsPerBatch = 250;

@@ -17,18 +17,18 @@ import {
   take,
   takeWhile,
 } from 'rxjs';
-import { TimeSlice } from '../clock/slices.js';
-import type { NodeView } from '../replica/index.js';
-import type { Range, Records } from '../store/index.js';
-import { keyAfter, keyOf, withPrefix } from '../store/index.js';
-import type { JsonSchema } from './model/json-schema.js';
-import { jsonSchemaOf } from './model/json-schema.js';
-import type { TableLayout } from './data/layout.js';
-import { copyOf, fieldOf, firstRecords, hasFields } from './data/rows.js';
-import { rowOf } from './data/selection.js';
+import { TimeSlice } from '../../clock/slices.js';
+import type { NodeView } from '../../replica/index.js';
+import type { Range, Records } from '../../store/index.js';
+import { keyAfter, keyOf, withPrefix } from '../../store/index.js';
+import type { JsonSchema } from '../model/json-schema.js';
+import { jsonSchemaOf } from '../model/json-schema.js';
+import type { TableLayout } from '../data/layout.js';
+import { copyOf, fieldOf, firstRecords, hasFields } from '../data/rows.js';
+import { rowOf } from '../data/selection.js';
 import type { Runtime } from './runtime.js';
-import type { Schema } from './model/schema.js';
-import { firstIssues, synchronous } from './model/schema.js';
+import type { Schema } from '../model/schema.js';
+import { firstIssues, synchronous } from '../model/schema.js';
 
 type Path = readonly string[];
 

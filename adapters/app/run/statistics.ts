@@ -1,10 +1,10 @@
 /** Counts the runs of the app's code on one node. It sets no timer, and decides nothing. */
-import type { ErrorText, Figures, ProcedureFigures } from '../replica/index.js';
-import { sumOfFigures } from '../replica/index.js';
-import type { App } from './model/define.js';
-import { partsOf } from './model/guards.js';
+import type { ErrorText, Figures, ProcedureFigures } from '../../replica/index.js';
+import { sumOfFigures } from '../../replica/index.js';
+import type { App } from '../model/define.js';
+import { partsOf } from '../model/guards.js';
 import { LastErrors } from './last-errors.js';
-import { nodeTimes } from './wire/time-limits.js';
+import { nodeTimes } from '../wire/time-limits.js';
 
 /** `held`: a migration has ended the run, and it will be repeated. */
 export type Ending = 'result' | 'refusal' | 'fault' | 'held';

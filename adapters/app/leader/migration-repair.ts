@@ -5,10 +5,10 @@
 import { Table } from '../data/database.js';
 import type { TableLayout } from '../data/layout.js';
 import { AppError, codes } from '../wire/errors.js';
-import type { Draft } from '../leader/draft.js';
-import { messageWithTrigger } from '../trigger/blame.js';
-import { openPlaceOf, progressIn, storeProgress } from './progress.js';
-import { RecordMigration, uncheckedLayout } from './record.js';
+import type { Draft } from './draft.js';
+import { messageWithTrigger } from '../run/blame.js';
+import { openPlaceOf, progressIn, storeProgress } from './migration-progress.js';
+import { RecordMigration, uncheckedLayout } from './migration-record.js';
 
 /** If a migration has failed at this record, removes the failure, which ends the pause. */
 export function clearFailureAt(draft: Draft, table: TableLayout, key: string): boolean {

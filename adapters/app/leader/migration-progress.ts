@@ -4,7 +4,7 @@ import { decodeRecord } from '../data/app-state.js';
 import type { MigrationCounts, MigrationProgress } from '../data/indexes.js';
 import type { TableLayout } from '../data/layout.js';
 import { keyOfText, ownKeys } from '../data/layout.js';
-import type { Draft } from '../leader/draft.js';
+import type { Draft } from './draft.js';
 import { plainValues } from '../model/users.js';
 
 /** Includes the writes that are not applied yet. */

@@ -5,7 +5,7 @@
 import { asyncScheduler } from 'rxjs';
 import { TimeSlice } from '../../clock/slices.js';
 import { keyAfter, keyOf, withPrefix } from '../../store/index.js';
-import { recordText } from '../admin/record-text.js';
+import { recordText } from './record-text.js';
 import type { AppState } from '../data/app-state.js';
 import { decodeRecord } from '../data/app-state.js';
 import { Table } from '../data/database.js';
@@ -15,15 +15,15 @@ import { keyOfText, textOfKey } from '../data/layout.js';
 import { Branch } from '../leader/branch.js';
 import type { Draft } from '../leader/draft.js';
 import { recordsPerBatch } from '../leader/migration-batch.js';
-import type { RunLimit } from '../run-limit.js';
-import { RanTooLong } from '../run-limit.js';
-import { Statistics } from '../statistics.js';
+import type { RunLimit } from '../run/run-limit.js';
+import { RanTooLong } from '../run/run-limit.js';
+import { Statistics } from '../run/statistics.js';
 import { nodeTimes } from '../wire/time-limits.js';
-import { messageWithTrigger } from '../trigger/blame.js';
-import { updateTriggers } from '../trigger/entries.js';
-import type { TriggerReporting } from '../trigger/queue.js';
-import { openPlaceOf, storeProgress } from './progress.js';
-import { RecordMigration } from './record.js';
+import { messageWithTrigger } from '../run/blame.js';
+import { updateTriggers } from '../leader/trigger-entries.js';
+import type { TriggerReporting } from '../leader/trigger-queue.js';
+import { openPlaceOf, storeProgress } from '../leader/migration-progress.js';
+import { RecordMigration } from '../leader/migration-record.js';
 
 export type RecordOutcome = keyof MigrationCounts | 'failed';
 

@@ -3,12 +3,12 @@
  * any exception. Only code that still runs a little later is stopped by force.
  */
 import type { TimestampProvider } from 'rxjs';
-import { ConfigError } from '../../lib/config.js';
-import { captureContext } from '../clock/start-context.js';
-import { maxDelayMs } from '../clock/turn-scheduler.js';
-import type { Reader } from './data/reader.js';
-import { AppError, codes } from './wire/errors.js';
-import { patienceTimes, runTimes } from './wire/time-limits.js';
+import { ConfigError } from '../../../lib/config.js';
+import { captureContext } from '../../clock/start-context.js';
+import { maxDelayMs } from '../../clock/turn-scheduler.js';
+import type { Reader } from '../data/reader.js';
+import { AppError, codes } from '../wire/errors.js';
+import { patienceTimes, runTimes } from '../wire/time-limits.js';
 
 /** Runs the work. False: it was stopped at the limit, and no `finally` in it has run. */
 export type Watchdog = (work: () => void, limitMs: number) => boolean;

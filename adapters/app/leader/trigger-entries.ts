@@ -2,10 +2,10 @@
 import { withPrefix } from '../../store/index.js';
 import { ownKeys } from '../data/layout.js';
 import { AppError, codes } from '../wire/errors.js';
-import type { Draft } from '../leader/draft.js';
+import type { Draft } from './draft.js';
 import { plainValues } from '../model/users.js';
-import type { StoredTrigger, TriggerId } from './registry.js';
-import { decodeTriggers, findTrigger } from './registry.js';
+import type { StoredTrigger, TriggerId } from '../data/triggers.js';
+import { decodeTriggers, findTrigger } from '../data/triggers.js';
 
 export const dismissCall = '$dismiss';
 

@@ -1,22 +1,22 @@
 /** What the parts of an app share on one node. */
 import { Subject } from 'rxjs';
-import type { AtTheCall } from '../replica/index.js';
-import { atTheCall } from '../replica/index.js';
-import type { OpenPageFile } from '../store/index.js';
-import { AppState } from './data/app-state.js';
-import type { App } from './model/define.js';
-import type { OnError } from './wire/errors.js';
-import { AppError, codes, isUnavailable } from './wire/errors.js';
+import type { AtTheCall } from '../../replica/index.js';
+import { atTheCall } from '../../replica/index.js';
+import type { OpenPageFile } from '../../store/index.js';
+import { AppState } from '../data/app-state.js';
+import type { App } from '../model/define.js';
+import type { OnError } from '../wire/errors.js';
+import { AppError, codes, isUnavailable } from '../wire/errors.js';
 import type { Watchdog } from './run-limit.js';
 import { RunLimit } from './run-limit.js';
 import type { Ending } from './statistics.js';
 import { Statistics } from './statistics.js';
-import { nodeTimes, runTimes } from './wire/time-limits.js';
-import { sourceOf } from './trigger/blame.js';
-import type { UserLimits } from './model/users.js';
-import { userLimitsOf } from './model/users.js';
-import { ConfigError } from '../../lib/config.js';
-import { stripControlChars } from '../codec/text.js';
+import { nodeTimes, runTimes } from '../wire/time-limits.js';
+import { sourceOf } from './blame.js';
+import type { UserLimits } from '../model/users.js';
+import { userLimitsOf } from '../model/users.js';
+import { ConfigError } from '../../../lib/config.js';
+import { stripControlChars } from '../../codec/text.js';
 
 export interface RuntimeOptions {
   /**
