@@ -67,6 +67,18 @@ const folders = [
   ['codec', 'views'],
 ];
 
+/** The folders of `adapters/app/`, from the top to the bottom. Its loose files assemble them. */
+const appFolders = [
+  ['admin', 'auth'],
+  ['live'],
+  ['leader'],
+  ['run'],
+  ['data'],
+  ['client'],
+  ['model'],
+  ['wire'],
+];
+
 const refuse = (path, message) => ({ regex: `^(\\.\\./)+(${path})`, message });
 
 const diagrams = refuse('clock/diagram-end', 'Take a scheduler: see clock/node-time.ts.');
@@ -96,6 +108,21 @@ function refusedIn(folder) {
   ].filter(Boolean);
 }
 
+/** What the files of a folder of `app/` must not import, not even as types. */
+function refusedInApp(folder) {
+  const depth = appFolders.findIndex((level) => level.includes(folder));
+  const above = appFolders
+    .slice(0, depth + 1)
+    .flat()
+    .filter((each) => each !== folder);
+  // Of the node's folders, only those that serve callers know the page.
+  const names = ['leader', 'run', 'data'].includes(folder) ? [...above, 'client'] : above;
+  return refuse(
+    `(${names.join('|')})/|(index|node|local|machine)\\.js`,
+    'Imports go down the list of the folders of app/ in eslint.config.js, never up.',
+  );
+}
+
 const importsOf = (files, patterns) => ({
   files: [`adapters/${files}.ts`],
   rules: { 'no-restricted-imports': ['error', { patterns }] },
@@ -112,10 +139,9 @@ const importsGoDown = [
     ...refusedIn('cli'),
     refuse('(key-value|store)/', 'Administration works on any node: use the node protocol.'),
   ]),
-  importsOf('app/leader/*', [
-    ...refusedIn('app'),
-    refuse('(admin|cron|live)/', 'These folders use the leader: connect them in app/machine.ts.'),
-  ]),
+  ...appFolders
+    .flat()
+    .map((folder) => importsOf(`app/${folder}/**/*`, [...refusedIn('app'), refusedInApp(folder)])),
   importsOf('testing/*-cluster', [
     refuse('app/machine|replica/node\\.', 'Use the assembly that ships.'),
   ]),

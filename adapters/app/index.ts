@@ -41,8 +41,6 @@ export type {
   Database,
   IndexDefinition,
   Migration,
-  Page,
-  PageRequest,
   ReadOnlyDatabase,
   RowOf,
   Selection,
@@ -50,6 +48,7 @@ export type {
   TableReader,
   TableWriter,
 } from './model/table.js';
+export type { Page, PageRequest } from './wire/page.js';
 export type {
   DefineTrigger,
   Trigger,

@@ -1,38 +1,28 @@
 /** An app as the program of its node uses it. */
-import { defer, first, Observable } from 'rxjs';
+import type { Observable } from 'rxjs';
+import { first } from 'rxjs';
 import { observablePromise } from '../clock/virtual-time.js';
 import type { Machine, NodeHandle, StartedNode } from '../replica/index.js';
-import { handleOf, validateRequestId } from '../replica/index.js';
-import type { CallOptions } from './live/call-options.js';
-import { abortOf, callOptionsOf } from './live/call-options.js';
-import type { Api, Calls } from './client/api.js';
+import { handleOf } from '../replica/index.js';
+import type { Api } from './client/api.js';
 import { apiOf } from './client/api.js';
 import { readTables } from './data/read.js';
-import type { App } from './model/define.js';
-import type { ErrorFields } from './wire/errors.js';
-import { AppError, codes, errorOf, isRefusal } from './wire/errors.js';
-import type { ServerFrame } from './wire/frames.js';
 import { disconnectCall } from './leader/calls.js';
-import { outcomeRevision } from './leader/outcomes.js';
 import type { CallAs } from './leader/task-attempt.js';
+import type { CallOptions } from './live/call-options.js';
+import { callOptionsOf } from './live/call-options.js';
 import type { Change } from './live/changes.js';
 import { changesOf } from './live/changes.js';
-import { aborted } from './live/command-stream.js';
-import { encodeInput } from './live/input.js';
+import { localCalls } from './live/local-calls.js';
 import type { AppReadOptions } from './live/logins.js';
 import { Sessions } from './live/sessions.js';
 import { appMachine } from './machine.js';
+import type { App } from './model/define.js';
 import { procedureOf } from './model/procedures.js';
-import type { Runtime } from './run/runtime.js';
 import type { InputOf } from './model/schema.js';
-import type { PageRequest, ReadOnlyDatabase, RowOf } from './model/table.js';
-import type { Caller } from './model/users.js';
-import { callerOf, plainValues, serverFor } from './model/users.js';
-import { errorMessage } from '../errors.js';
-
-export { readOnce } from './data/read.js';
-
-type Frame = Exclude<ServerFrame, { type: 'pong' }>;
+import type { ReadOnlyDatabase, RowOf } from './model/table.js';
+import { callerOf, serverFor } from './model/users.js';
+import type { Runtime } from './run/runtime.js';
 
 export type UserOf<A extends App> = InputOf<A['user']>;
 
@@ -107,92 +97,5 @@ function localApp<A extends App>(
       const { id } = callerOf(app, user, true);
       return own.command(disconnectCall, id) as Promise<void>;
     },
-  };
-}
-
-/** Uses the frames of a page, so that the server gets the same values in the same order. */
-export function localCalls(
-  sessions: Sessions,
-  caller: Caller,
-  { signal, requestId }: CallOptions = {},
-): Calls {
-  const {
-    node: { scheduler, tracker },
-    ended$,
-  } = sessions;
-  // A page must not get the stored result of an internal command by naming its id.
-  const local = { owner: `server ${caller.id}`, aborted$: signal && abortOf(signal) };
-  const receivers = new Map<unknown, (frame: Frame) => void>();
-  let lastId = 0;
-  const onFrame = (frame: Frame): void => receivers.get(frame.id)?.(frame);
-  const session = sessions.openTrusted(caller, {
-    isBusy: false,
-    send: (texts) => texts.forEach((text) => onFrame(JSON.parse(text) as Frame)),
-    close: () => undefined,
-  });
-  const endedError = (): AppError => {
-    const cause = tracker.fault === null ? '' : `: ${errorMessage(tracker.fault)}`;
-    return new AppError(codes.unavailable, `the node has stopped${cause}`);
-  };
-  /** For an answer that is not stored: an earlier call with the id may have been applied. */
-  const unstoredError = (error: ErrorFields): AppError => {
-    const { gateway, runtime } = sessions;
-    const isUnknown =
-      requestId !== undefined &&
-      (error.code === codes.unavailable || error.code === codes.limit) &&
-      (gateway.hasEnded ||
-        !gateway.hasLeader ||
-        outcomeRevision(runtime.state, { owner: local.owner, requestId, sequence: 0 }) < Infinity);
-    return errorOf(isUnknown ? { ...error, outcome: 'unknown' } : error);
-  };
-  const ask = (
-    type: 'command' | 'subscribe',
-    name: string,
-    input: unknown,
-    page?: PageRequest,
-    recovers?: boolean,
-  ): Observable<unknown> =>
-    new Observable((subscriber) => {
-      const isCommand = type === 'command';
-      const fail = (error: ErrorFields, revision = 0): void =>
-        subscriber.error(isCommand && revision === 0 ? unstoredError(error) : errorOf(error));
-      const issue = isCommand && requestId !== undefined && validateRequestId(requestId);
-      if (issue) return subscriber.error(new AppError(codes.invalid, issue));
-      if (tracker.phase === 'ended') return fail(endedError().toJSON());
-      if (signal?.aborted) return fail(aborted.toJSON());
-      sessions.logins.onCall(type);
-      const id = (lastId += 1);
-      receivers.set(id, (frame) => {
-        if (frame.type !== 'error') subscriber.next(frame.value);
-        else if (recovers && isRefusal(frame.error)) subscriber.next(errorOf(frame.error));
-        else fail(frame.error, frame.revision);
-        if (frame.type === 'result') subscriber.complete();
-      });
-      subscriber.add(() => {
-        receivers.delete(id);
-        session.receive({ id, type: 'unsubscribe' });
-      });
-      if (isCommand) return session.receive({ id, type, name, input, requestId, local });
-      subscriber.add(local.aborted$?.subscribe(() => fail(aborted.toJSON())));
-      session.receive({ id, type, name, input, page, recovers });
-      subscriber.add(
-        ended$.subscribe(() =>
-          tracker.fault ? subscriber.error(endedError()) : subscriber.complete(),
-        ),
-      );
-    });
-  // A procedure without an input may be the listener of an event.
-  const used = (name: string, input: unknown): unknown =>
-    procedureOf(sessions.runtime.app, name)?.input === null ? undefined : input;
-  return {
-    command: (name, input) => observablePromise(ask('command', name, used(name, input)), scheduler),
-    query: (name, input, page, options) => {
-      // The caller may change the input before a subscription, or between two.
-      const bytesOf = sessions.runtime.atTheCall(name, () => encodeInput(used(name, input)));
-      return defer(() =>
-        ask('subscribe', name, plainValues.decode(bytesOf()), page, options?.recovers),
-      );
-    },
-    procedures: sessions.runtime.app.procedures,
   };
 }

@@ -4,7 +4,7 @@ import type { Observable } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
 import { connect } from '../../adapters/app/client/connect.js';
 import { skip, usePagedQuery } from '../../adapters/app/client/react.js';
-import type { Page, PageRequest } from '../../adapters/app/model/table.js';
+import type { Page, PageRequest } from '../../adapters/app/wire/page.js';
 import { mount, pass, useFakeTimers } from './mount.js';
 
 /** The letters of a text. A cursor is a position. */

@@ -20,7 +20,7 @@ import { connect } from '../../adapters/app/client/connect.js';
 import { Store } from '../../adapters/store/store.js';
 import { AppState } from '../../adapters/app/data/app-state.js';
 import { AppError, codes, isUnavailable, Refused } from '../../adapters/app/wire/errors.js';
-import { readOnce } from '../../adapters/app/local.js';
+import { readOnce } from '../../adapters/app/data/read.js';
 import type { AppNode } from '../../adapters/app/node.js';
 import { startApp } from '../../adapters/app/node.js';
 import { callIds } from './app-ledger.js';

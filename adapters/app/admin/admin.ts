@@ -19,7 +19,7 @@ import { AppError, codes, errorOf, publicError } from '../wire/errors.js';
 import type { Lane } from '../wire/frames.js';
 import { resumeCall } from '../leader/hold.js';
 import type { Sessions } from '../live/sessions.js';
-import { localCalls } from '../local.js';
+import { localCalls } from '../live/local-calls.js';
 import { procedureOf } from '../model/procedures.js';
 import type { Dismissal } from '../leader/trigger-entries.js';
 import { dismissCall } from '../leader/trigger-entries.js';

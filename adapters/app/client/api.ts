@@ -2,7 +2,7 @@
 import type { Observable } from 'rxjs';
 import type { App, Kind, Procedure, Procedures } from '../model/define.js';
 import type { AsJson } from '../model/schema.js';
-import type { PageRequest } from '../model/table.js';
+import type { PageRequest } from '../wire/page.js';
 import { stableQuery } from './inputs.js';
 import type { Screen } from './screen.js';
 

@@ -5,7 +5,7 @@ import { promiseOf } from '../../clock/virtual-time.js';
 import type { App } from '../model/define.js';
 import { AppError, codes } from '../wire/errors.js';
 import type { Pong, ServerFrame } from '../wire/frames.js';
-import type { PageRequest } from '../model/table.js';
+import type { PageRequest } from '../wire/page.js';
 import type { Api, PageCalls, QueryOptions } from './api.js';
 import { Commands } from './commands.js';
 import type { ConnectionEvents, Dial } from './connection.js';

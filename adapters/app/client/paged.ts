@@ -3,7 +3,7 @@ import type { Subscriber } from 'rxjs';
 import { map, noop, Observable, ReplaySubject, share, Subscription, throwError } from 'rxjs';
 import { AppError, codes, Refused } from '../wire/errors.js';
 import { isPageSize, pageSizes } from '../wire/frames.js';
-import type { Page, PageRequest } from '../model/table.js';
+import type { Page, PageRequest } from '../wire/page.js';
 import type { QueryOptions } from './api.js';
 import { pageTargetOf } from './api.js';
 import { sentInput, warnIfChanged } from './inputs.js';

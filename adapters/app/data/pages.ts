@@ -7,7 +7,7 @@ import type { Key, Range, StoredRecord } from '../../store/index.js';
 import { allKeys, intersect, keyOf, toBytes } from '../../store/index.js';
 import { AppError, codes } from '../wire/errors.js';
 import { isPageSize, pageSizes } from '../wire/frames.js';
-import type { Page, PageRequest } from '../model/table.js';
+import type { Page, PageRequest } from '../wire/page.js';
 import { keyOfText } from './layout.js';
 import type { Reader } from './reader.js';
 

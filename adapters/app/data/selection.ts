@@ -12,7 +12,8 @@ import {
   withPrefix,
 } from '../../store/index.js';
 import { firstIssues, synchronous } from '../model/schema.js';
-import type { Bounds, Page, PageRequest, Selection } from '../model/table.js';
+import type { Bounds, Selection } from '../model/table.js';
+import type { Page, PageRequest } from '../wire/page.js';
 import { entriesOf } from './entries.js';
 import type { IndexLayout, TableLayout } from './layout.js';
 import { keyOfText, keyOfValue, missingValue, startOfText, textOfKey } from './layout.js';

@@ -1,7 +1,7 @@
 /**
  * The data names its triggers, at `$triggers`. A trigger begins with the transaction that adds its
  * name, and a leader whose program lacks it notes there that it has missed a change.
- * This file reads those entries, and entries.ts writes them.
+ * This file reads those entries, and leader/trigger-entries.ts writes them.
  */
 import type { NodeId } from '../../../lib/position.js';
 import { digestOf } from '../../replica/index.js';

@@ -1,4 +1,4 @@
-/** The leader's writes to the entries at `$triggers`. See registry.ts. */
+/** The leader's writes to the entries at `$triggers`. See data/triggers.ts. */
 import { withPrefix } from '../../store/index.js';
 import { ownKeys } from '../data/layout.js';
 import { AppError, codes } from '../wire/errors.js';

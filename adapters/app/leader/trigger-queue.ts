@@ -6,7 +6,8 @@
  *     shape(A→B) patches orders/7 to C           queue: feed(A→B), shape(B→C), feed(B→C)
  *     the queue is empty, and `set` returns
  *
- * registry.ts says which triggers have begun, and pass.ts shows them the stored records.
+ * data/triggers.ts says which triggers have begun, and trigger-pass.ts shows them the stored
+ * records.
  */
 import type { TimestampProvider } from 'rxjs';
 import type { Key } from '../../store/index.js';

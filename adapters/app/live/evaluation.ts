@@ -15,7 +15,7 @@ import { strictJson } from '../wire/json.js';
 import type { Runtime } from '../run/runtime.js';
 import { isFault, jsonWarningOf } from '../run/runtime.js';
 import { parseInput, synchronous } from '../model/schema.js';
-import type { PageRequest } from '../model/table.js';
+import type { PageRequest } from '../wire/page.js';
 import type { Caller } from '../model/users.js';
 import { reachable } from '../model/users.js';
 import { passSharedGuards } from './sharing.js';

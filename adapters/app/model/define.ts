@@ -6,13 +6,8 @@ import { guarded } from './guards.js';
 import { proceduresOf, requireSchema } from './procedures.js';
 import type { AsJson, InputOf, OutputOf, Schema } from './schema.js';
 import { isSchema } from './schema.js';
-import type {
-  CommandDatabase,
-  Database,
-  PageRequest,
-  ReadOnlyDatabase,
-  TableDefinitions,
-} from './table.js';
+import type { CommandDatabase, Database, ReadOnlyDatabase, TableDefinitions } from './table.js';
+import type { PageRequest } from '../wire/page.js';
 import type { DefineTrigger } from './trigger.js';
 import { triggerFrom } from './trigger.js';
 

@@ -1,4 +1,5 @@
 /** Tables, and what commands and queries can do with them. */
+import type { Page, PageRequest } from '../wire/page.js';
 import type { InputOf, OutputOf, Schema } from './schema.js';
 
 /** In this order. Texts are ordered by their code points. */
@@ -91,27 +92,6 @@ export interface Bounds<Value> {
   readonly lt?: Value | undefined;
   readonly lte?: Value | undefined;
   readonly prefix?: (Value & string) | undefined;
-}
-
-/** A part of a list. Its cursors are opaque. */
-export interface PageRequest {
-  /** From 1 to 1,000. */
-  readonly size: number;
-  /** Default: the start of the list. */
-  readonly after?: string | undefined;
-  /** Null: the end of the list. Default: after `size` records. */
-  readonly until?: string | null | undefined;
-}
-
-export interface Page<Item> {
-  /** A query may map and filter them: `{ ...page, items }`. */
-  items: Item[];
-  hasMore: boolean;
-  /**
-   * For `paged`. `count`: the records up to `end`. `splits`: where to cut a large page. `list`
-   * changes when the query selects another list. Older nodes leave it out.
-   */
-  cursors: { end: string | null; count: number; splits: string[]; list?: string };
 }
 
 /** Records in the order of an index, and then of their keys. Each read returns new objects. */

@@ -2,7 +2,7 @@
 import type { Observable } from 'rxjs';
 import type { ErrorFields } from './errors.js';
 import type { Patch } from './patch.js';
-import type { PageRequest } from '../model/table.js';
+import type { PageRequest } from './page.js';
 
 export type FrameId = string | number;
 

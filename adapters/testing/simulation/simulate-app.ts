@@ -7,7 +7,7 @@ import type { App } from '../../app/model/define.js';
 import type { OnError } from '../../app/wire/errors.js';
 import { isUnavailable, Refused } from '../../app/wire/errors.js';
 import type { LocalApp, UserOf } from '../../app/local.js';
-import { readOnce } from '../../app/local.js';
+import { readOnce } from '../../app/data/read.js';
 import type { ReadOnlyDatabase } from '../../app/model/table.js';
 import { errorMessage } from '../../errors.js';
 import type { AppWorld } from './app-faults.js';

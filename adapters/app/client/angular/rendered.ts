@@ -1,7 +1,7 @@
 /** The values that the server has rendered. Angular carries them to the page within the HTML. */
 import type { InjectionToken } from '@angular/core';
 import { inject, makeStateKey, TransferState } from '@angular/core';
-import type { PageRequest } from '../../model/table.js';
+import type { PageRequest } from '../../wire/page.js';
 import { keyOf } from '../overlay.js';
 
 export class Rendered {

@@ -2,7 +2,7 @@ import { useCallback, useEffect, useState } from 'react';
 import type { Observable } from 'rxjs';
 import { finalize, map, skipWhile } from 'rxjs';
 import type { Refused } from '../../wire/errors.js';
-import type { Page } from '../../model/table.js';
+import type { Page } from '../../wire/page.js';
 import type { Paged, PagedOptions } from '../paged.js';
 import { openList } from '../paged.js';
 import type { Preloaded } from '../preload.js';
