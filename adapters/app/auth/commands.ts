@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import type { DeleteHook } from '../data/layout.js';
 import { beforeDelete } from '../data/layout.js';
-import type { CommandContext, Procedures } from '../model/define.js';
+import type { CommandContext, Procedure, Procedures } from '../model/define.js';
 import { defineApp } from '../model/define.js';
 import { setTimer } from '../leader/context.js';
 import { Draft } from '../leader/draft.js';
@@ -40,6 +40,7 @@ export function commandsOf(models: Models): Procedures {
   const tables: TableDefinitions = {};
   const { internal } = defineApp({ user: v.unknown(), tables }).command;
   const turns = new TurnQueue();
+  const upkeep = (command: Procedure): Procedure => ({ ...command, ignoresHold: true });
   return {
     'auth.write': internal(operationSchema, (context, operation) => {
       const result = run(context, models, (writer) => apply(writer, operation));
@@ -53,27 +54,31 @@ export function commandsOf(models: Models): Procedures {
       run(context, models, (writer) => replay(writer, steps));
     }),
     [turnCall]: internal(ticketSchema, ({ now }, ticket) => turns.ask(ticket, now)),
-    'auth.cascade': internal(operationSchema, (context, operation) => {
-      // A timer that outlived the last batch would delete records that are created later.
-      context.cancel('auth.cascade', timerKey(operation));
-      return run(context, models, (writer) => applyInBatches(writer, operation));
-    }),
-    'auth.sweep': internal(v.picklist(expiring), (context, model) => {
-      const operation: Operation = {
-        type: 'delete',
-        model,
-        where: [
-          {
-            field: 'expiresAt',
-            operator: 'lte',
-            value: new Date(context.now - loginTimes.keepExpiredMs),
-          },
-        ],
-        sortBy: { field: 'expiresAt', direction: 'asc' },
-      };
-      run(context, models, (writer) => applyInBatches(writer, operation));
-      scheduleSweep(context, model);
-    }),
+    'auth.cascade': upkeep(
+      internal(operationSchema, (context, operation) => {
+        // A timer that outlived the last batch would delete records that are created later.
+        context.cancel('auth.cascade', timerKey(operation));
+        return run(context, models, (writer) => applyInBatches(writer, operation));
+      }),
+    ),
+    'auth.sweep': upkeep(
+      internal(v.picklist(expiring), (context, model) => {
+        const operation: Operation = {
+          type: 'delete',
+          model,
+          where: [
+            {
+              field: 'expiresAt',
+              operator: 'lte',
+              value: new Date(context.now - loginTimes.keepExpiredMs),
+            },
+          ],
+          sortBy: { field: 'expiresAt', direction: 'asc' },
+        };
+        run(context, models, (writer) => applyInBatches(writer, operation));
+        scheduleSweep(context, model);
+      }),
+    ),
   };
 }
 

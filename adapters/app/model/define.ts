@@ -151,6 +151,8 @@ export interface Procedure<
   readonly cron?: { readonly expression: string; readonly timeZone: string };
   /** Set by `trigger`. */
   readonly trigger?: { readonly table: string; readonly existing: boolean };
+  /** Its timers are work of rxraft itself, such as expiry, and run during a hold. */
+  readonly ignoresHold?: boolean;
   /** Only a type. */
   readonly args?: Args;
 }
