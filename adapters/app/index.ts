@@ -33,6 +33,8 @@ export type {
 } from './model/define.js';
 export { AppError, Refused } from './wire/errors.js';
 export type { InputIssue } from './wire/errors.js';
+export { migration } from './model/migration.js';
+export type { MigrationOptions, TriggerMode } from './model/migration.js';
 export type { AsJson, InputOf, OutputOf, Schema } from './model/schema.js';
 export { table } from './model/table.js';
 export type {

@@ -21,16 +21,20 @@ import type { Machine, NodeView, Service } from '../replica/index.js';
 import { onEach, plainService } from '../replica/index.js';
 import { stateOf } from '../store/index.js';
 import type { Edit } from './admin/edits.js';
-import { editCall, runEdits } from './admin/edits.js';
+import { editCall, importCall, runEdits } from './admin/edits.js';
+import type { Import } from './admin/import-part.js';
 import { fireCrons } from './leader/crons.js';
 import { onlyCommands } from './data/app-state.js';
 import { isAtOddsWithData, noticeOf, unreadinessOf } from './data/notices.js';
+import { isHeld, pendingWork } from './data/work.js';
 import { patienceMsFor } from './leader/announcements.js';
 import { isCall } from './leader/calls.js';
+import type { CancelAll } from './leader/cancel-all.js';
+import { cancelAllCall, cancelSome } from './leader/cancel-all.js';
 import type { ServerCall } from './leader/commands.js';
 import { Commands } from './leader/commands.js';
 import { expireOutcomes } from './leader/expiry.js';
-import { afterHold, endHold, resumeCall } from './leader/hold.js';
+import { beginHold, byHold, endHold, holdCall, resumeCall } from './leader/hold.js';
 import { expireHolders } from './leader/holders.js';
 import { leaderOf, untilLogged } from './leader/leader.js';
 import { migrateTables } from './leader/migrations.js';
@@ -39,7 +43,7 @@ import { TransactionPipeline } from './leader/pipeline.js';
 import { rankByProgram } from './leader/rank.js';
 import type { CallAs } from './leader/task-attempt.js';
 import { Tasks } from './leader/tasks.js';
-import { Timers } from './leader/timers.js';
+import { runOwnTimers, Timers } from './leader/timers.js';
 import { warnOfMissingFields } from './run/missing-fields.js';
 import type { Runtime } from './run/runtime.js';
 import { nodeTimes, queryTimes } from './wire/time-limits.js';
@@ -77,6 +81,8 @@ export function appMachine(runtime: Runtime, callAs: CallAs): AppMachine {
         ...storeStatus(store),
         isApp: true,
         triggers: state.tryRead(() => triggerStatuses(state)) ?? [],
+        isHeld: state.tryRead(() => isHeld(state)) ?? false,
+        work: state.tryRead(() => pendingWork(state)) ?? [],
         notice: notices.filter(Boolean).join('; ') || undefined,
         unreadiness: state.tryRead(() => unreadinessOf(state)),
       };
@@ -93,23 +99,30 @@ function serve(
 ): Service {
   const { state } = runtime;
   const { tracker, scheduler } = node;
-  const edit: ServerCall = (draft, edits) =>
-    runEdits(runtime, draft, edits as Edit<Uint8Array>[], scheduler);
-  const serverCalls = new Map([[editCall, edit]])
+  type Edits = readonly Edit<Uint8Array>[];
+  const serverCalls = new Map<string, ServerCall>()
+    .set(editCall, (draft, edits) => runEdits(runtime, draft, edits as Edits, scheduler))
+    .set(importCall, (draft, input) => {
+      const { edits, ...part } = input as Import & { readonly edits: Edits };
+      return runEdits(runtime, draft, edits, scheduler, part);
+    })
+    .set(holdCall, (draft) => beginHold(draft, tracker.current.term))
+    .set(cancelAllCall, (draft, input) => cancelSome(draft, input as CancelAll))
     .set(resumeCall, endHold)
     .set(dismissCall, dismissTrigger);
   const commands = new Commands(runtime, pipeline, scheduler, serverCalls);
-  const scheduled$ = merge(
+  const free$ = merge(
     defer(() => new Timers(runtime, node, pipeline).run()),
     defer(() => new Tasks(runtime, node, pipeline, callAs).run()),
     defer(() => fireCrons(runtime, node, pipeline)),
   );
+  const held$ = defer(() => runOwnTimers(runtime, node, pipeline));
   const leading$ = merge(
     runTriggers(runtime, node, pipeline),
     expireOutcomes(state, node, pipeline),
     expireHolders(runtime, node, pipeline),
     migrateTables(runtime, node, pipeline),
-    afterHold(runtime, node, scheduled$),
+    byHold(runtime, node, { free$, held$ }),
   );
   return {
     ...plainService(node),

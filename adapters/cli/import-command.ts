@@ -1,6 +1,8 @@
 /** The command `import`: puts the keys of JSON Lines, in order, a transaction per batch. */
 import type { Command } from 'commander';
+import { Option } from 'commander';
 import * as v from 'valibot';
+import { triggerModes } from '../app/model/migration.js';
 import { errorMessage, OutcomeUnknown } from '../errors.js';
 import { TooLarge } from '../key-value/input.js';
 import { parseJson } from '../key-value/json-text.js';
@@ -47,6 +49,11 @@ It needs no "table" if you name that:
   $ rxraft import cards cards.jsonl
 With --key, it reads plain rows, as JSON Lines, a JSON array or CSV:
   $ rxraft import cards cards.csv --key id
+
+--triggers says what the triggers of the tables do:
+  all     they run, as for any write. This is the default, for new data
+  writes  they write records, but schedule and cancel nothing: for lost records
+  none    they do not run: for a copy that includes their results
 `;
 
 const typed = new TypedTransactions({ keys: jsonBytes, values: jsonBytes });
@@ -56,12 +63,14 @@ export function addImportCommand(program: Command): void {
     .argument('[file]', 'lines like {"key":"a","value":"1"}; - is standard input', '-')
     .option('--missing', 'leave existing keys and records as they are')
     .option('--keep-unknown', keepUnknownHelp)
+    .addOption(new Option('--triggers <mode>', 'for an app: see below').choices(triggerModes))
     .addHelpText('after', help)
     .allowExcessArguments()
     .action(async (file: string, flags: ImportFlags, { args }: Command) => {
       if (args.length <= 2 && (await isApp(flags))) return importRecords([file, args[1]], flags);
       if (args.length <= 2 && rowFlagsOf(flags))
         throw new UsageError(`--key is for apps, and this is a store: ${form}`);
+      if (flags.triggers) throw new UsageError('--triggers is for apps, and this is a store');
       if (args.length > 1) throw new UsageError('too many arguments: give one file');
       await withStore(flags, async (store) => {
         const job = new Import(store, { isMissingOnly: flags.missing });

@@ -39,7 +39,7 @@ export function addRehearseCommand(program: Command): void {
     .option('--from <path>', `with --app: ${fromHelp}`, parseSource)
     .option('--at <moment>', atHelp, parseMoment)
     .option('--name <export>', 'which app, if the module exports several')
-    .option('--may-delete <table,…>', 'tables that are meant to lose records', (text) =>
+    .option('--may-delete <table,…>', 'tables meant to lose records, also by triggers', (text) =>
       text.split(','),
     )
     .option('--export <table>', 'print its migrated records, for rxraft import')

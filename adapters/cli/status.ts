@@ -4,6 +4,7 @@ import type { NodeId } from '../../lib/position.js';
 import type { DialTls } from '../network/websocket/options.js';
 import { isAccessFault } from '../rpc/node-connection.js';
 import { askStatus } from '../server/ask-node.js';
+import type { PendingWork } from '../replica/node-status.js';
 import type { NodeStatus } from '../replica/protocol.js';
 import type { MemberLimit } from '../replica/state/budget.js';
 import { paintFor, stripControlChars, table, wrapped } from '../codec/text.js';
@@ -41,6 +42,10 @@ export interface ClusterReport {
   readonly nodes: readonly NodeReport[];
   /** The lowest limit of the voters. Only if another member has a higher one. */
   readonly lowestLimit?: MemberLimit;
+  /** Only for an app, from the node that has applied the most. */
+  readonly isHeld?: boolean;
+  /** Likewise: its timers, tasks and crons by name, with those that have failed. */
+  readonly work?: readonly PendingWork[];
 }
 
 /** Asks at most this many of the members that one node reports: the node may be hostile. */
@@ -132,7 +137,15 @@ export async function clusterReport(
   const isDenied = statuses.length === 0 || (tls !== undefined && !isUnsafe(health));
   const verdict = isDenied && denial !== undefined ? `No access to ${denial}.` : health;
   const lowestLimit = unevenLimit(newestOf(statuses));
-  return { verdict, leader: leaderOf(nodes), nodes, ...(lowestLimit && { lowestLimit }) };
+  const { isHeld = false, work } =
+    statuses.filter((each) => each.work).sort((a, b) => b.applied - a.applied)[0] ?? {};
+  return {
+    verdict,
+    leader: leaderOf(nodes),
+    nodes,
+    ...(lowestLimit && { lowestLimit }),
+    ...(work && { isHeld, work }),
+  };
 }
 
 /** Keeps one address for each process that answers, if possible the one that the members use. */
@@ -152,7 +165,7 @@ function deleteAliases(
 
 /** The columns that do not fit into `width` are left out, from the right. */
 export function formatReport(
-  { verdict, nodes, lowestLimit }: ClusterReport,
+  { verdict, nodes, lowestLimit, work = [] }: ClusterReport,
   width = 80,
   paint = paintFor({}),
 ): string {
@@ -184,7 +197,16 @@ export function formatReport(
     : verdict.startsWith('No ') || isUnsafe(verdict)
       ? paint.red
       : paint.bold;
-  return `${color(wrapped(stripControlChars(verdict), width))}\n\n${fitting}\n${below}`;
+  return `${color(wrapped(stripControlChars(verdict), width))}\n\n${fitting}\n${below}${workTable(work)}`;
+}
+
+function workTable(work: readonly PendingWork[]): string {
+  if (work.length === 0) return '';
+  const rows = work.map(({ name, count }) => [
+    stripControlChars(name),
+    count.toLocaleString('en-US'),
+  ]);
+  return `\n${table([['work', 'pending or failed'], ...rows])}\n`;
 }
 
 /** Which version of the reducer is active, and why a newer one is not. */

@@ -109,3 +109,8 @@ export function table(rows: readonly (readonly string[])[], gap = 2): string {
     )
     .join('\n');
 }
+
+/** Such as `1 record` or `1,200 records`. */
+export function counted(count: number, noun: string): string {
+  return `${count.toLocaleString('en-US')} ${noun}${count === 1 ? '' : 's'}`;
+}

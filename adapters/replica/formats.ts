@@ -47,6 +47,8 @@ export const abilities = {
   eventMarks: ({ readsMarks }: Partial<NodeStatus>): boolean => readsMarks === true,
   /** Release 0.5: as a leader, runs the triggers of an app, or notes that they miss changes. */
   triggers: ({ triggers }: Partial<NodeStatus>): boolean => triggers !== undefined,
+  /** Release 0.6: as a leader, stops its work when it applies a hold. 0.5 looks only once. */
+  hold: ({ isHeld }: Partial<NodeStatus>): boolean => isHeld !== undefined,
 };
 
 /** What every node of this release adds to its status. */

@@ -4,7 +4,7 @@ export type { Failure } from '../rpc/protocol.js';
 export { onEach } from './duties/duty.js';
 export type { Members } from './formats.js';
 export { abilities, lacking, logFormats } from './formats.js';
-export type { TriggerStatus } from './node-status.js';
+export type { PendingWork, TriggerStatus } from './node-status.js';
 export type { NodeHandle } from './handle.js';
 export { handleOf } from './handle.js';
 export type { CommittedLog, LogArchiver } from './log-archiver.js';

@@ -94,7 +94,7 @@ export interface Queries {
 
 export interface MachineStatus extends Pick<
   NodeStatus,
-  'keys' | 'bytes' | 'reducer' | 'readsMarks' | 'isApp' | 'triggers' | 'notice'
+  'keys' | 'bytes' | 'reducer' | 'readsMarks' | 'isApp' | 'triggers' | 'isHeld' | 'work' | 'notice'
 > {
   readonly budget?: Budget | undefined;
   /** Why the node can't serve all of its data now. It follows the id of the node. */

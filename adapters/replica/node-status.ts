@@ -48,6 +48,11 @@ const triggerStatus = v.object({
 /** How far a trigger of an app has come. */
 export type TriggerStatus = v.InferOutput<typeof triggerStatus>;
 
+const pendingWork = v.object({ name: v.string(), count });
+
+/** The timers, tasks and crons of one name, with those that have failed. */
+export type PendingWork = v.InferOutput<typeof pendingWork>;
+
 const memberLimit = v.object({
   node: v.string(),
   maxBytes: v.pipe(v.number(), v.gtValue(0)),
@@ -91,6 +96,10 @@ const nodeStatus = v.object({
   isApp: v.optional(v.boolean()),
   /** Only on the node of an app. */
   triggers: v.optional(v.array(triggerStatus)),
+  /** Only on the node of an app: whether its timers, tasks and crons wait for `rxraft resume`. */
+  isHeld: v.optional(v.boolean()),
+  /** Only on the node of an app: the first 100 names. */
+  work: v.optional(v.array(pendingWork)),
   /** Only on a node that writes an archive. */
   archive: v.optional(archiveStatus),
 });

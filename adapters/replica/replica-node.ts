@@ -14,6 +14,7 @@ import { maxDelayMs } from '../network/network.js';
 import type { Failure } from '../rpc/protocol.js';
 import { AddressBook } from './duties/address-book.js';
 import type { NodeParts, StopMode } from './node-parts.js';
+import type { Members } from './formats.js';
 import type { RunningNode } from './node.js';
 import { withStore } from './operators/with-store.js';
 import { LocalClient } from './requests/local-client.js';
@@ -26,7 +27,7 @@ import { ReplicatedState } from './state/replicated-state.js';
 import { answersTo } from './watch.js';
 import { NotLeader } from '../errors.js';
 import { buildNode } from './node.js';
-import { noAnswer } from './peers.js';
+import { askMembers, noAnswer } from './peers.js';
 import { validateStateOptions } from './state/node-state.js';
 import type { StatusReport } from './status-report.js';
 import { nodeStatusOf, reportOf } from './status-report.js';
@@ -176,6 +177,11 @@ export class ReplicaNode {
   /** On the leader: names a non-voter that is too small for the data. */
   get limitNotice(): string | undefined {
     return this.running?.limits?.notice;
+  }
+
+  /** The status of each other member. Never rejects. */
+  askMembers(): Promise<Members> {
+    return askMembers(this.tracker.current, this.parts.connect);
   }
 
   /** Resolves when a majority has confirmed that this node leads. */

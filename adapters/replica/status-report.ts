@@ -39,7 +39,8 @@ export function nodeStatusOf(node: NodeParts, running: RunningNode | null): Node
     const address = addresses.addressOf(each);
     if (address !== undefined) members.set(each, address);
   }
-  const { keys, bytes, reducer, readsMarks, isApp, triggers } = options.machine.status();
+  const { keys, bytes, reducer, readsMarks, isApp, triggers, isHeld, work } =
+    options.machine.status();
   const { active, wanted } = options.machine.format;
   const { all: limits, lowest: lowestLimit } = running?.limits ?? {};
   return {
@@ -57,5 +58,7 @@ export function nodeStatusOf(node: NodeParts, running: RunningNode | null): Node
     ...(readsMarks && { readsMarks }),
     ...(isApp && { isApp }),
     ...(triggers && { triggers }),
+    ...(isHeld !== undefined && { isHeld }),
+    ...(work && { work }),
   };
 }

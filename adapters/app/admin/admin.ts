@@ -17,7 +17,9 @@ import type { Secrets } from '../data/secrets.js';
 import type { ErrorFields } from '../wire/errors.js';
 import { AppError, codes, errorOf, publicError } from '../wire/errors.js';
 import type { Lane } from '../wire/frames.js';
-import { resumeCall } from '../leader/hold.js';
+import type { Cancelled } from '../leader/cancel-all.js';
+import { cancelAllCall } from '../leader/cancel-all.js';
+import { holdCall, resumeCall } from '../leader/hold.js';
 import type { Sessions } from '../live/sessions.js';
 import { localCalls } from '../live/local-calls.js';
 import { procedureOf } from '../model/procedures.js';
@@ -26,8 +28,10 @@ import { dismissCall } from '../leader/trigger-entries.js';
 import type { Caller } from '../model/users.js';
 import { callerOf, plainValues, serverFor } from '../model/users.js';
 import type { Edit, Edited, EditOptions } from './edits.js';
-import { editCall, maxEdits } from './edits.js';
+import { editCall, importCall, maxEdits } from './edits.js';
 import { adminCodes, noSuchTable } from './errors.js';
+import { requireMembersThatHold } from './hold-check.js';
+import type { Import } from './import-part.js';
 import type { JsonSchema } from '../model/json-schema.js';
 import { jsonSchemaOf } from '../model/json-schema.js';
 import type { ExportedRows, ListOptions, Row, Rows, TableSummary } from './reads.js';
@@ -133,19 +137,44 @@ export class Admin {
     return this.editOne({ type: 'skip', table: timersTable, key });
   }
 
-  /** Ends the hold of a restore. False: there was none. */
-  async resume(lane?: Lane): Promise<boolean> {
-    return (await this.administer('resume', resumeCall, null, lane)) === true;
+  /** Removes the next timers and tasks of this name. Repeat it with `next`, while there is one. */
+  cancelSome(name: string, after: string | undefined, lane?: Lane): Promise<Cancelled> {
+    return this.administer(
+      `cancel --all ${quoted(name)}`,
+      () => this.callLeader<Cancelled>(cancelAllCall, { name, after }, lane),
+      ({ count }) => ` (${count})`,
+    );
+  }
+
+  /** Lets no further timer, task or cron begin. False: the app was on hold already. */
+  hold(lane?: Lane): Promise<boolean> {
+    return this.administer('hold', async () => {
+      await requireMembersThatHold(this.sessions);
+      return this.callLeader<boolean>(holdCall, null, lane);
+    });
+  }
+
+  /** Ends the hold. False: there was none. */
+  resume(lane?: Lane): Promise<boolean> {
+    return this.administer('resume', () => this.callLeader<boolean>(resumeCall, null, lane));
   }
 
   /** Accepts the changes that a trigger has missed, or its removal from the program. */
-  async dismiss(name: string, lane?: Lane): Promise<Dismissal> {
-    const what = `dismiss ${JSON.stringify(name.slice(0, 64))}`;
-    return (await this.administer(what, dismissCall, name, lane)) as Dismissal;
+  dismiss(name: string, lane?: Lane): Promise<Dismissal> {
+    const dismiss = (): Promise<Dismissal> => this.callLeader(dismissCall, name, lane);
+    return this.administer(`dismiss ${quoted(name)}`, dismiss);
   }
 
   /** Applies the first edits. With `lane`, it may be repeated on any node, and applies once. */
-  async edit(edits: readonly Edit<string>[], lane?: Lane): Promise<Edited> {
+  async edit(edits: readonly Edit<string>[], lane?: Lane, part?: Import): Promise<Edited> {
+    // Triggers may enforce rules, or keep an audit trail.
+    const flag = part && part.triggers !== 'all' ? ` --triggers ${part.triggers}` : '';
+    if (flag !== '') this.require('admin', '', `import${flag}`);
+    const record = (some: readonly Edit<unknown>[], outcome: string): void => {
+      for (const { type, table, key } of some) {
+        this.audit(this.who, this.label(type, `${table}/${key}`) + flag, outcome);
+      }
+    };
     const sent: Edit<Uint8Array>[] = [];
     let bytes = 0;
     for (const edit of edits.slice(0, maxEdits.count)) {
@@ -156,22 +185,24 @@ export class Admin {
         if (bytes > maxEdits.bytes) break;
       } catch (error) {
         if (sent.length > 0) break;
-        this.record([edit], outcomeOf(error));
+        record([edit], outcomeOf(error));
         return { count: 0, error: publicError(error).toJSON() };
       }
     }
     try {
-      const edited = (await this.call(serverFor(null), editCall, sent, lane)) as Edited;
+      const edited = await (part === undefined
+        ? this.callLeader<Edited>(editCall, sent, lane)
+        : this.callLeader<Edited>(importCall, { ...part, edits: sent }, lane));
       const { count, error } = edited;
       const skipped = new Set(edited.skipped);
       for (const [at, edit] of sent.slice(0, count).entries()) {
-        this.record([edit], skipped.has(at) ? 'skipped' : 'done');
+        record([edit], skipped.has(at) ? 'skipped' : 'done');
       }
-      if (error) this.record(sent.slice(count, count + 1), outcomeOf(errorOf(error)));
+      if (error) record(sent.slice(count, count + 1), outcomeOf(errorOf(error)));
       return { ...edited, error: error && this.withRival(error) };
     } catch (cause) {
       const error = withOldLeader(cause);
-      this.record(sent, outcomeOf(error));
+      record(sent, outcomeOf(error));
       throw error;
     }
   }
@@ -228,12 +259,6 @@ export class Admin {
     throw new AppError(codes.limit, `a record has at most ${maxValueBytes} bytes`);
   }
 
-  private record(edits: readonly Edit<unknown>[], outcome: string): void {
-    for (const { type, table, key } of edits) {
-      this.audit(this.who, this.label(type, `${table}/${key}`), outcome);
-    }
-  }
-
   /** Each operator has a stream and request ids apart from those of the program and its users. */
   private call(caller: Caller, name: string, input: unknown, lane?: Lane): Promise<unknown> {
     const operator = { ...caller, id: `operator ${JSON.stringify(this.who.name)}` };
@@ -255,16 +280,20 @@ export class Admin {
     return firstValueFrom(value$.pipe(timeout({ first, with: () => throwError(() => late) })));
   }
 
-  private async administer(
+  private callLeader<Result>(name: string, input: unknown, lane?: Lane): Promise<Result> {
+    return this.call(serverFor(null), name, input, lane) as Promise<Result>;
+  }
+
+  /** `detailOf`: what the audit log adds to `what`. */
+  private async administer<Result>(
     what: string,
-    call: string,
-    input: unknown,
-    lane?: Lane,
-  ): Promise<unknown> {
+    work: () => Promise<Result>,
+    detailOf: (result: Result) => string = () => '',
+  ): Promise<Result> {
     this.require('admin', '', what);
     try {
-      const result = await this.call(serverFor(null), call, input, lane);
-      this.audit(this.who, what, 'done');
+      const result = await work();
+      this.audit(this.who, what + detailOf(result), 'done');
       return result;
     } catch (cause) {
       const error = withOldLeader(cause);
@@ -286,7 +315,7 @@ export class Admin {
     const names = Object.entries(this.sessions.runtime.app.procedures)
       .filter(([, { kind }]) => kind === 'command' || kind === 'query')
       .map(([each]) => each);
-    const text = `there is no command or query ${JSON.stringify(name.slice(0, 64))}`;
+    const text = `there is no command or query ${quoted(name)}`;
     return new AppError(codes.notFound, `${text}: the app has ${names.join(', ')}`);
   }
 
@@ -359,6 +388,10 @@ export class Admin {
     if (prefixes.length === 0 || prefixes.some((prefix) => path.startsWith(prefix))) return null;
     return forbid(`may use only keys that begin with ${prefixes.join(' or ')}`);
   }
+}
+
+function quoted(name: string): string {
+  return JSON.stringify(name.slice(0, 64));
 }
 
 /** Explains why the leader does not know a call of the node itself. */

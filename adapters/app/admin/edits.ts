@@ -8,14 +8,16 @@ import { decodeRecord } from '../data/app-state.js';
 import { Table } from '../data/database.js';
 import { collisionsOf, indexChanges } from '../data/entries.js';
 import type { TableLayout } from '../data/layout.js';
-import { isIndexKey, keyOfText, ownKeys, textOfKey, timersTable } from '../data/layout.js';
+import { isIndexKey, keyOfText, textOfKey, timersTable } from '../data/layout.js';
 import { stepBytes } from '../data/reader.js';
+import type { TriggerEffect } from '../data/trigger-effects.js';
 import type { App } from '../model/define.js';
 import type { ErrorFields } from '../wire/errors.js';
 import { AppError, codes, isUnavailable, Refused } from '../wire/errors.js';
 import type { Timer } from '../leader/context.js';
 import { timersOf } from '../leader/context.js';
 import type { Draft } from '../leader/draft.js';
+import { isHeldIn } from '../leader/hold.js';
 import { clearFailureAt, correctRecord, isMigratedHere } from '../leader/migration-repair.js';
 import { procedureOf } from '../model/procedures.js';
 import type { Runtime } from '../run/runtime.js';
@@ -25,9 +27,14 @@ import { triggerOf } from '../run/blame.js';
 import { plainValues } from '../model/users.js';
 import { checkedRecord } from './checks.js';
 import { adminCodes, noSuchTable } from './errors.js';
+import type { Import, Outcome } from './import-part.js';
+import { ImportPart } from './import-part.js';
 
 /** The name of the call. Its input is a list of edits. */
 export const editCall = '$edit';
+
+/** Its input is an `Import` with `edits`. An older leader would ignore those fields in `$edit`. */
+export const importCall = '$import';
 
 /** With the earlier calls of a batch, they still fit a transaction. */
 export const maxEdits = { count: 500, bytes: 256 << 10 };
@@ -56,6 +63,8 @@ export interface Edited {
   readonly count: number;
   /** The positions of those among them that have left an existing record alone. */
   readonly skipped?: readonly number[] | undefined;
+  /** Only for an import: what triggers have done in these edits. */
+  readonly effects?: readonly TriggerEffect[] | undefined;
   /** Why the next one was refused. */
   readonly error?: ErrorFields | undefined;
 }
@@ -65,6 +74,7 @@ export function runEdits(
   draft: Draft,
   edits: readonly Edit<Uint8Array>[],
   clock: SchedulerLike,
+  part?: Import,
 ): Edited {
   const slice = new TimeSlice(clock, nodeTimes.stepMs);
   let count = 0;
@@ -72,6 +82,13 @@ export function runEdits(
   let readBytes = 0;
   let written = 0;
   const keys = new Set<string>();
+  const imported = part && new ImportPart(draft, part);
+  const edited = (error?: ErrorFields): Edited => ({
+    count,
+    skipped,
+    effects: imported?.effects,
+    error,
+  });
   for (const edit of edits) {
     const key = keyOfText(`${edit.table}/${edit.key}`);
     // A second edit of a record needs a revision of its own.
@@ -80,17 +97,18 @@ export function runEdits(
     readBytes += draft.peek(key)?.length ?? 0;
     const { length } = draft.writes;
     try {
-      const outcome = draft.run('an edit', Infinity, () => runEdit(app, draft, edit));
+      const run = (): Outcome => draft.run('an edit', Infinity, () => runEdit(app, draft, edit));
+      const outcome = imported ? imported.run(edit, run) : run();
       if (outcome === 'skipped') (skipped ??= []).push(count);
     } catch (error) {
       const trigger = triggerOf(error);
       if (trigger !== undefined && !isUnavailable(error)) {
         // The watchdog may stop this job, so `onError` runs after it.
         if (isFault(error)) clock.schedule(() => report(error, 'an edit'));
-        return { count, skipped, error: triggerError(trigger, error) };
+        return edited(triggerError(trigger, error));
       }
       if (!(error instanceof AppError)) throw error;
-      if (error.code !== codes.unavailable) return { count, skipped, error: error.toJSON() };
+      if (error.code !== codes.unavailable) return edited(error.toJSON());
       // The edit needs a new index. As the first of a call, it waits like a command.
       if (count === 0) throw error;
       break;
@@ -100,7 +118,7 @@ export function runEdits(
     written += draft.writes.slice(length).filter((write) => !isIndexKey(write.key)).length;
     if (written >= maxEdits.count || draft.loggedBytes > maxEdits.bytes || slice.isOver) break;
   }
-  return { count, skipped };
+  return edited();
 }
 
 /** The text of an exception may have data that this operator must not read. */
@@ -113,7 +131,7 @@ function triggerError(trigger: string, error: unknown): ErrorFields {
   return new AppError(codes.internal, text).toJSON();
 }
 
-function runEdit(app: App, draft: Draft, edit: Edit<Uint8Array>): 'skipped' | 'done' {
+function runEdit(app: App, draft: Draft, edit: Edit<Uint8Array>): Outcome {
   const table = draft.state.tables.get(edit.table);
   if (table === undefined) throw noSuchTable(draft.state, edit.table);
   if (!edit.isSecret && draft.state.secrets.hasTable(table.name)) {
@@ -191,7 +209,7 @@ function rivalOf(
 /** It keeps its id, which is the idempotency key of a task. A failed one gets all its attempts. */
 function retry(app: App, draft: Draft, key: string, timer: Timer): void {
   if (timer.queue === 'cron') throw conflict("a cron can't be retried: it runs at its next time");
-  if (draft.get(ownKeys.hold) !== null) {
+  if (isHeldIn(draft)) {
     throw conflict('the app is on hold, so no timer or task runs: run rxraft resume first');
   }
   const queue = procedureOf(app, timer.name)?.kind;

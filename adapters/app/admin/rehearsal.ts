@@ -12,6 +12,10 @@ import { Table } from '../data/database.js';
 import type { MigrationCounts } from '../data/indexes.js';
 import type { TableLayout } from '../data/layout.js';
 import { keyOfText, textOfKey } from '../data/layout.js';
+import type { TriggerEffect } from '../data/trigger-effects.js';
+import { sumOfEffects } from '../data/trigger-effects.js';
+import { rulesOf } from '../model/migration.js';
+import type { Migration } from '../model/table.js';
 import { Branch } from '../leader/branch.js';
 import type { Draft } from '../leader/draft.js';
 import { recordsPerBatch } from '../leader/migration-batch.js';
@@ -23,6 +27,7 @@ import { messageWithTrigger } from '../run/blame.js';
 import { updateTriggers } from '../leader/trigger-entries.js';
 import type { TriggerReporting } from '../leader/trigger-queue.js';
 import { openPlaceOf, storeProgress } from '../leader/migration-progress.js';
+import type { Migrated } from '../leader/migration-record.js';
 import { RecordMigration } from '../leader/migration-record.js';
 
 export type RecordOutcome = keyof MigrationCounts | 'failed';
@@ -40,6 +45,9 @@ export interface MigrationReport {
   /** The records that had not passed it yet. */
   readonly total: number;
   readonly counts: Record<RecordOutcome, number>;
+  /** What is left of that option for these records. */
+  readonly mayDelete: number;
+  effects: readonly TriggerEffect[];
   /** It has no samples, because keys and errors can reveal secrets, too. */
   readonly isSecret: boolean;
   readonly samples: Record<RecordOutcome, Sample[]>;
@@ -50,6 +58,7 @@ export interface MigrationReport {
 interface Tried {
   readonly key: string;
   readonly outcome: RecordOutcome;
+  readonly effects: readonly TriggerEffect[];
   readonly error?: string;
 }
 
@@ -61,8 +70,6 @@ export const maxSlowRecords = 3;
 export class AppRehearsal {
   /** The last one is under way. */
   readonly reports: MigrationReport[] = [];
-  /** By their subjects. */
-  readonly warnings = new Map<string, string>();
   /** Of the current migration: the errors of the records that have run for too long. */
   private readonly slow = new Map<string, RanTooLong>();
   private readonly secretTables: readonly string[];
@@ -77,7 +84,6 @@ export class AppRehearsal {
   ) {
     this.reporting = {
       statistics: new Statistics(state.triggers.app, state.now),
-      warnOnce: (subject, text) => void this.warnings.set(subject, text),
       runLimit,
       clock: asyncScheduler,
     };
@@ -102,11 +108,15 @@ export class AppRehearsal {
     const progress = state.progressOf(table);
     const { prefix } = table;
     const rest = { ...withPrefix(prefix), start: prefix + keyOfText(progress.next ?? '') };
+    const [name, migrate] = table.migrations[openPlaceOf(progress)] as [string, Migration];
+    const deletedBefore = progress.next === null ? 0 : (progress.tally?.deleted ?? 0);
     const report: MigrationReport = {
       table: table.name,
-      name: state.openMigration(table) as string,
+      name,
       total: state.store.keys.count(rest),
       counts: { changed: 0, unchanged: 0, deleted: 0, failed: 0 },
+      mayDelete: rulesOf(migrate).mayDelete - deletedBefore,
+      effects: [],
       samples: { changed: [], unchanged: [], deleted: [], failed: [] },
       isSecret: this.secretTables.includes(table.name),
       isCutShort: false,
@@ -135,6 +145,7 @@ export class AppRehearsal {
         this.count(report, draft, tried);
         rest.start = keyAfter(prefix + keyOfText(tried.key));
       }
+      report.effects = sumOfEffects([...report.effects, ...batch.flatMap((each) => each.effects)]);
       if (keys.length === 0) {
         const names = [...progress.names.slice(0, openPlaceOf(progress)), report.name];
         storeProgress(draft, table, { names, next: null });
@@ -174,13 +185,14 @@ export class AppRehearsal {
     try {
       const stop = this.slow.get(key);
       if (stop !== undefined) throw stop;
-      const run = (): RecordOutcome => migration.run(key);
-      return { key, outcome: this.runLimit.run('the migration', draft, asyncScheduler, run) };
+      const run = (): Migrated => migration.run(key);
+      const { result, effects } = this.runLimit.run('the migration', draft, asyncScheduler, run);
+      return { key, outcome: result, effects };
     } catch (error) {
       if (error instanceof RanTooLong) this.slow.set(key, error);
       draft.undo(length);
       new Table(draft, { ...table, beforeDelete: undefined, skipsTriggers: true }).delete(key);
-      return { key, outcome: 'failed', error: messageWithTrigger(error) };
+      return { key, outcome: 'failed', effects: [], error: messageWithTrigger(error) };
     }
   }
 

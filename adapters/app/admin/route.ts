@@ -6,11 +6,13 @@ import type { Identity, Reply, Route, ServerEvent } from '../../server/index.js'
 import { jsonReply } from '../../server/index.js';
 import { timersTable } from '../data/layout.js';
 import { AppError, codes } from '../wire/errors.js';
+import type { Cancelled } from '../leader/cancel-all.js';
 import type { Dismissal } from '../leader/trigger-entries.js';
 import type { Admin } from './admin.js';
 import type { Edited } from './edits.js';
 import { adminCodes } from './errors.js';
 import type { JsonSchema } from '../model/json-schema.js';
+import { triggerModes } from '../model/migration.js';
 import type { ExportedRows, Row, Rows, TableSummary } from './reads.js';
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
@@ -18,6 +20,7 @@ const text = v.optional(v.string());
 const consistency = v.exactOptional(v.picklist(['linearizable', 'stale']));
 const requestId = v.pipe(v.string(), v.regex(/^[\w-]{1,64}$/));
 const lane = v.optional(v.strictObject({ requestId, sequence: count }));
+const name = v.pipe(v.string(), v.maxLength(64));
 const place = { table: v.string(), key: v.string() };
 const flag = v.optional(v.boolean());
 const target = { ...place, ifRevision: v.optional(count), keepsUnknown: flag };
@@ -32,6 +35,8 @@ export const edit = v.variant('type', [
   }),
 ]);
 
+const edits = v.pipe(v.array(edit), v.nonEmpty());
+
 export const requestSchema = v.variant('type', [
   v.strictObject({ type: v.literal('tables'), consistency }),
   v.strictObject({ type: v.literal('schema'), table: v.string() }),
@@ -45,10 +50,19 @@ export const requestSchema = v.variant('type', [
     consistency,
   }),
   v.strictObject({ type: v.literal('export'), prefix: v.string() }),
-  v.strictObject({ type: v.literal('edit'), edits: v.pipe(v.array(edit), v.nonEmpty()), lane }),
+  v.strictObject({ type: v.literal('edit'), edits, lane }),
+  v.strictObject({
+    type: v.literal('import'),
+    edits,
+    triggers: v.picklist(triggerModes),
+    filled: v.pipe(v.array(name), v.maxLength(4096)),
+    lane,
+  }),
   v.strictObject({ type: v.literal('run'), name: v.string(), input: text, user: text, lane }),
+  v.strictObject({ type: v.literal('hold'), lane }),
   v.strictObject({ type: v.literal('resume'), lane }),
-  v.strictObject({ type: v.literal('dismiss'), name: v.pipe(v.string(), v.maxLength(64)), lane }),
+  v.strictObject({ type: v.literal('cancelAll'), name, after: text, lane }),
+  v.strictObject({ type: v.literal('dismiss'), name, lane }),
 ]);
 
 export type AdminRequest = v.InferOutput<typeof requestSchema>;
@@ -61,8 +75,11 @@ export interface AdminResults {
   readonly list: Rows;
   readonly export: ExportedRows;
   readonly edit: Edited;
+  readonly import: Edited;
   readonly run: unknown;
+  readonly hold: boolean;
   readonly resume: boolean;
+  readonly cancelAll: Cancelled;
   readonly dismiss: Dismissal;
 }
 
@@ -99,6 +116,7 @@ function requestOf(body: Uint8Array): AdminRequest {
 
 async function replyTo(admin: Admin, request: AdminRequest): Promise<Reply> {
   const reply = (result: unknown): Reply => jsonReply(200, { result });
+  const changed = (result: unknown): Reply => ({ ...reply(result), hasChanged: true });
   switch (request.type) {
     case 'tables':
       return reply(await admin.tables(request));
@@ -109,13 +127,20 @@ async function replyTo(admin: Admin, request: AdminRequest): Promise<Reply> {
     case 'list':
       return reply(await admin.list(request.prefix, request));
     case 'edit':
-      return { ...reply(await admin.edit(request.edits, request.lane)), hasChanged: true };
+      return changed(await admin.edit(request.edits, request.lane));
+    case 'import': {
+      const { triggers, filled } = request;
+      return changed(await admin.edit(request.edits, request.lane, { triggers, filled }));
+    }
     case 'run':
-      return { ...reply(await admin.run(request, request.lane)), hasChanged: true };
+      return changed(await admin.run(request, request.lane));
     case 'dismiss':
-      return { ...reply(await admin.dismiss(request.name, request.lane)), hasChanged: true };
+      return changed(await admin.dismiss(request.name, request.lane));
+    case 'hold':
     case 'resume':
-      return { ...reply(await admin.resume(request.lane)), hasChanged: true };
+      return changed(await admin[request.type](request.lane));
+    case 'cancelAll':
+      return changed(await admin.cancelSome(request.name, request.after, request.lane));
     case 'export': {
       const events = eventsOf(admin.export(request.prefix));
       return { status: 200, stream: { events, controller: new AbortController() } };

@@ -23,6 +23,7 @@ import { collectSome, IndexFill, perStep, scratchPrefix } from './index-fill.js'
 import type { IndexLayout, TableLayout } from './layout.js';
 import { isBookkeeping, ownKeys } from './layout.js';
 import { decodeRow, firstRecords } from './rows.js';
+import type { TriggerEffect } from './trigger-effects.js';
 
 export interface MigrationProgress {
   /** Those that have begun. */
@@ -48,6 +49,8 @@ export type MigrationCounts = Record<'changed' | 'unchanged' | 'deleted', number
 export interface MigrationTally extends MigrationCounts {
   /** No record is migrated yet at this revision. Null: earlier batches were not counted. */
   readonly firstRevision: number | null;
+  /** Default: none. */
+  readonly effects?: readonly TriggerEffect[];
 }
 
 export interface MigrationFailure {

@@ -37,7 +37,7 @@ export const ownKeys = {
   ages: '$ages',
   /** For each running node with records of presence: the tables that have them. */
   holders: '$holders/',
-  /** Present from a restore until `rxraft resume`. Meanwhile no timer, task or cron runs. */
+  /** Present from `rxraft hold` or a restore until `rxraft resume`. */
   hold: '$hold',
   /** The names of the secret tables. */
   secrets: '$secrets',

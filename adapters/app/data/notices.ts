@@ -7,7 +7,8 @@ import type { AppState } from './app-state.js';
 import { fillText } from './app-state.js';
 import type { MigrationFailure } from './indexes.js';
 import type { IndexLayout, TableLayout } from './layout.js';
-import { keyOfText, keyOfValue, ownKeys, timersTable } from './layout.js';
+import { keyOfText, keyOfValue, timersTable } from './layout.js';
+import { isHeld } from './work.js';
 
 const failureTexts: Record<MigrationFailure['kind'], string> = {
   error: 'it has failed: see onError of the leader',
@@ -16,8 +17,7 @@ const failureTexts: Record<MigrationFailure['kind'], string> = {
   full: 'the store has no room for it: delete other records',
 };
 
-export const holdNotice =
-  'is on hold after a restore: no timer, task or cron runs until rxraft resume';
+export const holdNotice = 'is on hold: no timer, task or cron runs until rxraft resume';
 
 const maxNamedTables = 5;
 
@@ -27,7 +27,7 @@ export function noticeOf(state: AppState): string | undefined {
   const anHourAgo = keyOfValue(state.now() - 3_600_000 + timerTimes.keepFailedMs);
   const failed = state.store.derived.count({ start: start + anHourAgo, end });
   const notices = [...fillNotices(state), ...migrationNotices(state), ...triggerNotices(state)];
-  if (state.store.keys.get(ownKeys.hold) !== null) notices.unshift(holdNotice);
+  if (isHeld(state)) notices.unshift(holdNotice);
   const unknown = unknownTables(state).join(', ');
   if (unknown !== '') {
     notices.push(`has records of tables that its program lacks (${unknown}): define or drop them`);
@@ -78,8 +78,11 @@ function migrationNotices(state: AppState): string[] {
   return [...state.tables.values()].flatMap((table) => {
     const obstacle = state.obstacleOf(table);
     if (obstacle === null || state.missingMigration(table)) return obstacle ?? [];
-    const { next, failure, running } = state.progressOf(table);
-    const text = `${obstacle}: ${doneBefore(state, table, table.prefix + keyOfText(next ?? ''))}`;
+    const { next, failure, running, tally } = state.progressOf(table);
+    // Without `next`, the tally is that of the migration before.
+    const deleted = next === null ? 0 : (tally?.deleted ?? 0);
+    const done = doneBefore(state, table, table.prefix + keyOfText(next ?? ''), deleted);
+    const text = `${obstacle}: ${done}${deleted > 0 ? ` (${deleted} DELETED)` : ''}`;
     if (failure?.kind === 'full') return `${text}, and ${failureTexts.full}, ${state.store.remedy}`;
     if (failure !== undefined) return `${text}, and ${failureTexts[failure.kind]}`;
     if (next !== null || running !== undefined || state.indexes.filling.size > 0) return text;
@@ -101,8 +104,10 @@ function unknownTables(state: AppState): string[] {
   return found;
 }
 
-function doneBefore(state: AppState, table: TableLayout, end: Key): string {
+/** `deleted`: the records that are done, and no longer in the table. */
+function doneBefore(state: AppState, table: TableLayout, end: Key, deleted = 0): string {
   const all = withPrefix(table.prefix);
   const { keys } = state.store;
-  return `${keys.count({ ...all, end })} of ${keys.count(all)} records are done`;
+  const done = keys.count({ ...all, end }) + deleted;
+  return `${done} of ${keys.count(all) + deleted} records are done`;
 }

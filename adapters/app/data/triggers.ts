@@ -12,6 +12,7 @@ import { ownKeys } from './layout.js';
 import type { Reader } from './reader.js';
 import type { App } from '../model/define.js';
 import { isMarked } from './chain.js';
+import { requireTriggerModes } from '../model/migration.js';
 import { namesOf } from '../model/procedures.js';
 import { plainValues } from '../model/users.js';
 import type { DeclaredTrigger, Trigger } from '../model/trigger.js';
@@ -60,6 +61,7 @@ export class TriggerRegistry {
     private readonly state: AppState,
   ) {
     this.declared = triggersOf(app.procedures, (name) => Object.hasOwn(app.tables, name));
+    for (const { table } of this.declared) requireTriggerModes(app.tables, table);
     for (const { name, defaults } of state.tables.values()) {
       this.defaults.set(
         name,

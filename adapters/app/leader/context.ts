@@ -73,12 +73,13 @@ export function runCommand(
   newId: NewId = randomId,
 ): unknown {
   draft.newId = newId;
+  draft.user = user;
   const { schedule, cancel } = schedulingOf(app, draft, user);
   const context = { db: databaseOf(draft), user, now: draft.now, cronTime, schedule, cancel };
   return synchronous(command.run(context, parseInput(command.input, input)), 'a command');
 }
 
-interface Scheduling {
+export interface Scheduling {
   readonly schedule: (when: When, target: Procedure | string, input?: unknown) => void;
   readonly cancel: (target: Procedure | string, key: string) => boolean;
 }

@@ -17,6 +17,7 @@ import type { TransactionPipeline } from './pipeline.js';
 import type { Repetition, Timer } from './context.js';
 import { setCron, setTimer, timersOf } from './context.js';
 import type { Draft } from './draft.js';
+import { isHeldIn } from './hold.js';
 import type { NewId } from './timer-ids.js';
 import { hashOf } from './timer-ids.js';
 import type { Entry, Failure } from './timer-queue.js';
@@ -98,6 +99,7 @@ function retire(draft: Draft, [key, timer]: Entry): void {
 }
 
 function fireDue(app: App, pipeline: TransactionPipeline, draft: Draft): Failure[] {
+  if (isHeldIn(draft)) return [];
   const failures: Failure[] = [];
   const due = pageOf(draft, queueOf(draft, 'cron').range({ lte: draft.now }));
   const works = due.map((entry) => ({

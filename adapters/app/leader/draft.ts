@@ -1,6 +1,14 @@
 /** One job of the leader, on the applied state plus the writes that the leader has proposed. */
 import type { Fields, Key, Range, StoredRecord } from '../../store/index.js';
-import { addedBy, bytesPerKey, headBytes, noValue, scanWith, toRecord } from '../../store/index.js';
+import {
+  addedBy,
+  bytesPerKey,
+  headBytes,
+  noValue,
+  scanWith,
+  toRecord,
+  valueOf,
+} from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import type { TableLayout } from '../data/layout.js';
 import { isIndexKey, ownKeys } from '../data/layout.js';
@@ -13,6 +21,7 @@ import type { Resize } from './login-reserve.js';
 import { loginReserveOf } from './login-reserve.js';
 import type { PendingWrites } from './pending-writes.js';
 import type { NewId } from './timer-ids.js';
+import type { TriggerScope } from './trigger-modes.js';
 
 /** A write that is not applied yet. */
 export class Write {
@@ -83,6 +92,10 @@ export class Draft extends Reader {
   loggedBytes = 0;
   /** Makes the ids of the timers that the current run and its triggers set. */
   newId: NewId = randomId;
+  /** Of the command that runs. */
+  user: unknown = null;
+  /** Set while an import or a migration writes. */
+  triggerScope: TriggerScope | null = null;
   private triggers: TriggerQueue | null = null;
   private hasRunTriggers = false;
   private readonly splits = [0];
@@ -127,6 +140,7 @@ export class Draft extends Reader {
       this.written = null;
       this.triggers = null;
       this.newId = randomId;
+      this.user = null;
     }
   }
 
@@ -250,6 +264,16 @@ export class Draft extends Reader {
     return this.resizes(kept).reduce((sum, { before, after }) => sum + after - before, 0);
   }
 
+  /** The last write of each key after this many, unless it leaves the key as it was. */
+  changesAfter(kept: number): Write[] {
+    const first = new Map<Key, Write>();
+    for (const write of this.writes.slice(kept).reverse()) first.set(write.key, write);
+    return [...first.values()].reverse().flatMap(({ key, hidden }) => {
+      const last = this.pending.get(key) as Write;
+      return haveSameValue(hidden ? hidden.record : super.find(key), last.record) ? [] : last;
+    });
+  }
+
   /** Whether the writes after this many are those of a login, and fit. `room`: before them. */
   fitsLoginReserve(kept: number, room: number): boolean {
     const reserve = loginReserveOf(this.resizes(kept));
@@ -294,6 +318,12 @@ export class Draft extends Reader {
       );
     }
   }
+}
+
+export function haveSameValue(first: StoredRecord | null, second: StoredRecord | null): boolean {
+  if (first === null || second === null) return first === second;
+  const [a, b] = [valueOf(first), valueOf(second)];
+  return a.length === b.length && a.every((byte, at) => byte === b[at]);
 }
 
 /** Whether a write counts towards the limits of its run. */

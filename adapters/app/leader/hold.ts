@@ -1,38 +1,62 @@
 /**
- * While the data has the key `$hold`, no leader runs a timer, a task or a cron. Only `rxraft
- * restore` writes that key, before the first start, and `rxraft resume` deletes it.
+ * While the data has the key `$hold`, no timer, task or cron of the app begins. `rxraft hold` and
+ * `rxraft restore` write that key, and `rxraft resume` deletes it.
+ *
+ *     hold              ----h-------r----
+ *     a running task    -aaa!-------aaa|-    is aborted, and repeated when its claim has ended
+ *     a due timer       ------(due)-t----    waits
+ *     a cron            --c---(c)(c)(cc)-    catches up, as after a stop of all nodes
+ *
+ * The leader stops the work when it applies the key. The jobs between the write and that moment
+ * ask `isHeldIn`.
  */
 import type { Observable } from 'rxjs';
-import { defer, filter, switchMap, take } from 'rxjs';
+import { distinctUntilChanged, map, startWith, switchMap } from 'rxjs';
 import type { NodeView } from '../../replica/index.js';
 import { ownKeys } from '../data/layout.js';
 import { holdNotice } from '../data/notices.js';
+import { isHeld } from '../data/work.js';
+import { plainValues } from '../model/users.js';
 import type { Runtime } from '../run/runtime.js';
 import type { Draft } from './draft.js';
+import { excuseTerm } from './orderly-ends.js';
 
+export const holdCall = '$hold';
 export const resumeCall = '$resume';
+
+/** Includes the writes that are not applied yet. */
+export function isHeldIn(draft: Draft): boolean {
+  return draft.current(ownKeys.hold) !== null;
+}
+
+/** False: the app was on hold already. `term`: of this leader, whose attempts the hold aborts. */
+export function beginHold(draft: Draft, term: number): boolean {
+  if (isHeldIn(draft)) return false;
+  draft.put(ownKeys.hold, plainValues.encode(true));
+  excuseTerm(draft, term);
+  return true;
+}
 
 /** False: there was no hold. */
 export function endHold(draft: Draft): boolean {
-  const isHeld = draft.get(ownKeys.hold) !== null;
-  if (isHeld) draft.write(ownKeys.hold, null);
-  return isHeld;
+  const wasHeld = isHeldIn(draft);
+  if (wasHeld) draft.write(ownKeys.hold, null);
+  return wasHeld;
 }
 
-/** Subscribes to `work$` as soon as the loaded data has no hold, and warns if it has to wait. */
-export function afterHold<T>(
-  runtime: Runtime,
-  node: NodeView,
-  work$: Observable<T>,
-): Observable<T> {
-  const isFree = (): boolean => runtime.state.store.keys.get(ownKeys.hold) === null;
-  return defer(() => {
-    if (isFree()) return work$;
-    runtime.warn(`${node.id} ${holdNotice}`);
-    return node.tracker.applied$.pipe(
-      filter(isFree),
-      take(1),
-      switchMap(() => work$),
-    );
-  });
+/** Switches between the two, as the applied data says, and warns when a hold begins. */
+export function byHold(
+  { state, warn }: Runtime,
+  { id, tracker }: NodeView,
+  { free$, held$ }: Record<'free$' | 'held$', Observable<never>>,
+): Observable<never> {
+  return tracker.applied$.pipe(
+    startWith(0),
+    map(() => isHeld(state)),
+    distinctUntilChanged(),
+    switchMap((holds) => {
+      if (holds) warn(`${id} ${holdNotice}`);
+      return holds ? held$ : free$;
+    }),
+  );
 }

@@ -9,11 +9,13 @@ import type { MigrationFailure, MigrationProgress, MigrationTally } from '../dat
 import type { TableLayout } from '../data/layout.js';
 import { keyOfText, ownKeys, textOfKey } from '../data/layout.js';
 import type { Reader } from '../data/reader.js';
+import { sumOfEffects } from '../data/trigger-effects.js';
 import { AppError, codes, isUnavailable } from '../wire/errors.js';
 import { openPlaceOf, progressIn, storeProgress } from './migration-progress.js';
 import { RecordMigration } from './migration-record.js';
 import { repairAdvice } from './migration-repair.js';
 import { RanTooLong } from '../run/run-limit.js';
+import { rulesOf } from '../model/migration.js';
 import type { Migration } from '../model/table.js';
 import { messageWithTrigger, triggerOf } from '../run/blame.js';
 import type { Draft } from './draft.js';
@@ -40,6 +42,16 @@ export type StepResult =
   | { readonly records: number }
   | { readonly awaited: () => boolean }
   | { readonly failure: MigrationFailure; readonly error: Error };
+
+class DeletesTooMany extends AppError {
+  constructor(mayDelete: number) {
+    super(
+      codes.limit,
+      `it would delete more records than its mayDelete of ${mayDelete}, and has stopped before. ` +
+        'Correct the migration, or raise mayDelete, and restart',
+    );
+  }
+}
 
 /** One transaction of the first open migration of a table. */
 export class MigrationStep {
@@ -98,16 +110,21 @@ export class MigrationStep {
     const name = `migration ${this.name}`;
     const migration = new RecordMigration(draft, layout, place);
     const { table } = migration;
+    const { mayDelete } = migration.rules;
     const tally = this.tallySoFar();
+    const effects = [...(tally.effects ?? [])];
     const keys = this.nextKeys(maxRecords);
     let records = 0;
     for (const key of keys) {
       const work = { id: `${name} ${this.revision} ${key}`, name, isRepeated: false };
       try {
-        tally[this.pipeline.attempt(work, () => migration.run(key))] += 1;
+        const migrated = this.pipeline.attempt(work, () => migration.run(key));
+        tally[migrated.result] += 1;
+        effects.push(...migrated.effects);
       } catch (cause) {
         return this.onError(key, cause);
       }
+      if (tally.deleted > mayDelete) return this.fail('error', key, new DeletesTooMany(mayDelete));
       records += 1;
       if (draft.isLarge || slice.isOver) break;
     }
@@ -126,10 +143,11 @@ export class MigrationStep {
     const names = [...progress.names.slice(0, place), own];
     const next = rest.take(1).keys()[0] ?? null;
     const isEmpty = progress.next === null && records === 0;
+    const sums = effects.length > 0 && { effects: sumOfEffects(effects) };
     this.store({
       names,
       next,
-      tally: isEmpty ? undefined : tally,
+      tally: isEmpty ? undefined : { ...tally, ...sums },
       ...(next !== null && { running: { term, code, lostLeaders: 0 } }),
     });
     return { records };
@@ -189,8 +207,8 @@ export class MigrationStep {
   }
 
   private errorAt({ kind, key }: MigrationFailure, cause: unknown): Error {
-    const isOfBatch = kind === 'full' || kind === 'crash';
-    const advice = isOfBatch ? '' : `. ${repairAdvice(this.layout.name, key)}`;
+    const hasAdvice = kind === 'full' || kind === 'crash' || cause instanceof DeletesTooMany;
+    const advice = hasAdvice ? '' : `. ${repairAdvice(this.layout.name, key)}`;
     const reason = messageWithTrigger(cause) + advice;
     const text = `${this.name}, at the key ${JSON.stringify(key)}: ${reason}`;
     if (!(cause instanceof AppError)) return new Error(text, { cause });
@@ -198,9 +216,12 @@ export class MigrationStep {
   }
 }
 
-/** The digest of the name and the source text of a migration. */
+/** The digest of the name, the source text and the options of a migration. */
 export function codeOf({ migrations }: TableLayout, place: number): number {
-  return digestOf(toBytes(keyOfText(String(migrations[place]))));
+  const [name, migrate] = migrations[place] ?? [];
+  const rules = migrate && rulesOf(migrate);
+  const parts = rules?.change === migrate ? [migrate] : Object.values(rules ?? {});
+  return digestOf(toBytes(keyOfText(String([name, ...parts]))));
 }
 
 function fullError({ store }: Reader['state'], missingBytes: number): AppError {

@@ -4,6 +4,7 @@ import { decodeRecord } from '../data/app-state.js';
 import type { MigrationCounts, MigrationProgress } from '../data/indexes.js';
 import type { TableLayout } from '../data/layout.js';
 import { keyOfText, ownKeys } from '../data/layout.js';
+import { describeEffects } from '../data/trigger-effects.js';
 import type { Draft } from './draft.js';
 import { plainValues } from '../model/users.js';
 
@@ -52,5 +53,6 @@ export function describeTally(table: string, progress: MigrationProgress): strin
       ? 'An older rxraft has migrated the first records, which are not counted'
       : `Its first revision is ${firstRevision}: ` +
         `--at ${firstRevision} reads the table as it was before`;
-  return `the migration ${names.at(-1)} of ${table} ${phase}: ${describeCounts(tally)}. ${origin}`;
+  const counts = `the migration ${names.at(-1)} of ${table} ${phase}: ${describeCounts(tally)}`;
+  return [counts, ...describeEffects(tally.effects ?? []), origin].join('. ');
 }

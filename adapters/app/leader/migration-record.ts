@@ -1,18 +1,26 @@
 /** Migrates one record. The leader, a rehearsal and the check of a correction share this code. */
-import type { StoredRecord } from '../../store/index.js';
-import { valueOf } from '../../store/index.js';
 import { decodeRecord } from '../data/app-state.js';
 import { Table } from '../data/database.js';
 import type { MigrationCounts } from '../data/indexes.js';
 import type { TableLayout } from '../data/layout.js';
 import { keyOfText } from '../data/layout.js';
-import type { Draft } from './draft.js';
+import type { TriggerEffect } from '../data/trigger-effects.js';
+import type { MigrationRules } from '../model/migration.js';
+import { rulesOf } from '../model/migration.js';
 import { synchronous } from '../model/schema.js';
 import type { Migration } from '../model/table.js';
+import type { Draft } from './draft.js';
+import { haveSameValue } from './draft.js';
+import { withTriggerMode } from './trigger-modes.js';
+
+export interface Migrated {
+  readonly result: keyof MigrationCounts;
+  readonly effects: readonly TriggerEffect[];
+}
 
 export class RecordMigration {
   readonly table: Table;
-  private readonly migrate: Migration;
+  readonly rules: MigrationRules;
 
   /** `place`: among the migrations of the table. */
   constructor(
@@ -20,16 +28,21 @@ export class RecordMigration {
     private readonly layout: TableLayout,
     place: number,
   ) {
-    [, this.migrate] = layout.migrations[place] as [string, Migration];
+    this.rules = rulesOf((layout.migrations[place] as [string, Migration])[1]);
     this.table = new Table(draft, layoutAfter(layout, place));
   }
 
-  /** Throws what the migration, the schema or a unique index throws. */
-  run(key: string): keyof MigrationCounts {
-    const { draft, table, migrate } = this;
+  /** Throws what the migration, the schema or a unique index throws. It ignores `mayDelete`. */
+  run(key: string): Migrated {
+    return withTriggerMode(this.draft, this.rules.triggers ?? 'all', () => this.write(key));
+  }
+
+  private write(key: string): keyof MigrationCounts {
+    const { draft, table } = this;
+    const { change } = this.rules;
     const path = this.layout.prefix + keyOfText(key);
     const old = draft.get(path)?.slice() ?? null;
-    const record = synchronous(migrate(decodeRecord(old) as never, key), 'a migration');
+    const record = synchronous(change(decodeRecord(old) as never, key), 'a migration');
     if (record === null) {
       table.delete(key);
       return 'deleted';
@@ -38,7 +51,7 @@ export class RecordMigration {
     // A trigger may have deleted it.
     const stored = draft.peek(path);
     if (stored === null) return 'deleted';
-    return old && haveSameValue(old, stored) ? 'unchanged' : 'changed';
+    return haveSameValue(old, stored) ? 'unchanged' : 'changed';
   }
 }
 
@@ -52,9 +65,4 @@ export function uncheckedLayout(layout: TableLayout): TableLayout {
 function layoutAfter(layout: TableLayout, place: number): TableLayout {
   const isLast = place === layout.migrations.length - 1;
   return isLast ? { ...layout, isMigrating: true } : uncheckedLayout(layout);
-}
-
-function haveSameValue(first: StoredRecord, second: StoredRecord): boolean {
-  const [a, b] = [valueOf(first), valueOf(second)];
-  return a.length === b.length && a.every((byte, at) => byte === b[at]);
 }

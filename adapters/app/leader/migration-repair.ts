@@ -50,7 +50,7 @@ function trial(draft: Draft, table: TableLayout, place: number, key: string): st
   // The records just before it are not migrated yet, so only the batch can check unique indexes.
   const migration = new RecordMigration(draft, { ...table, indexes: [] }, place);
   try {
-    return migration.run(key) === 'deleted' ? 'would delete this record' : null;
+    return migration.run(key).result === 'deleted' ? 'would delete this record' : null;
   } catch (error) {
     return `would fail again: ${messageWithTrigger(error)}`;
   }

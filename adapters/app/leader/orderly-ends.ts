@@ -1,6 +1,6 @@
 /**
- * Records the terms whose leaders ended in good order. The work that was under way then has crashed
- * no process, so its attempt does not count.
+ * Records the terms whose leaders ended in good order, or began a hold. The work that was under way
+ * then has crashed no process, so its attempt does not count.
  */
 import type { Observable } from 'rxjs';
 import { catchError, defer, EMPTY, ignoreElements, merge, takeUntil, timer } from 'rxjs';
@@ -11,6 +11,7 @@ import { ownKeys } from '../data/layout.js';
 import type { Reader } from '../data/reader.js';
 import { nodeTimes } from '../wire/time-limits.js';
 import { plainValues } from '../model/users.js';
+import type { Draft } from './draft.js';
 import type { Commit } from './leader.js';
 import { untilLogged } from './leader.js';
 
@@ -48,11 +49,13 @@ export function recordStop({ tracker, scheduler }: NodeView, commit$: Commit): O
   );
 }
 
+export function excuseTerm(draft: Draft, term: number): void {
+  const terms = [...new Set([term, ...orderlyTerms(draft)])].slice(0, maxTerms);
+  draft.put(ownKeys.orderlyEnds, plainValues.encode(terms));
+}
+
 function recordEnd(commit$: Commit, term: number): Observable<void> {
-  return commit$((draft) => {
-    const terms = [term, ...orderlyTerms(draft)].slice(0, maxTerms);
-    draft.put(ownKeys.orderlyEnds, plainValues.encode(terms));
-  });
+  return commit$((draft) => excuseTerm(draft, term));
 }
 
 function orderlyTerms(reader: Reader): readonly number[] {

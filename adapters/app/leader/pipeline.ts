@@ -175,8 +175,8 @@ export class TransactionPipeline {
 
   /** The watchdog may stop this anywhere, so it calls neither the log nor a receiver. */
   private runJobs(slice: TimeSlice, done: Done[], failed: Failed[]): void {
-    const { state, statistics, warnOnce, runLimit } = this.runtime;
-    const reporting = { statistics, warnOnce, runLimit, clock: this.leader.scheduler };
+    const { state, statistics, runLimit } = this.runtime;
+    const reporting = { statistics, runLimit, clock: this.leader.scheduler };
     for (const job of this.jobs) {
       try {
         const branch = (this.branch ??= state.read(() => new Branch(state, reporting)));

@@ -34,6 +34,7 @@ import type { TransactionPipeline } from './pipeline.js';
 import type { Timer } from './context.js';
 import { timersOf } from './context.js';
 import type { Draft } from './draft.js';
+import { isHeldIn } from './hold.js';
 import { isExcused, lostAttempts, SlowTasks } from './slow-tasks.js';
 import type { CallAs } from './task-attempt.js';
 import { attemptTask, TaskStarter } from './task-attempt.js';
@@ -168,6 +169,7 @@ export class Tasks {
   }
 
   private claimInTurn(draft: Draft, key: string): Outcome {
+    if (isHeldIn(draft)) return {};
     if (!this.hasSwept) sweepTurns(draft);
     this.hasSwept = true;
     const timer = timersOf(draft).get(key);

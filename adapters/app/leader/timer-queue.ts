@@ -56,7 +56,7 @@ export function queueOf(
 }
 
 /** The first timers of a selection of this reader. */
-export function pageOf(reader: Reader, timers: Selection<Timer, number>): Entry[] {
+export function pageOf<Next>(reader: Reader, timers: Selection<Timer, Next>): Entry[] {
   const entries: Entry[] = [];
   const maxCost = reader.cost + page.cost;
   while (entries.length < page.timers && reader.cost < maxCost) {

@@ -6,16 +6,18 @@ import { onEach } from '../../replica/index.js';
 import { atDeadlines } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { Reader } from '../data/reader.js';
-import { isUnavailable, Refused, WriteRefused } from '../wire/errors.js';
+import { AppError, codes, isUnavailable, Refused, WriteRefused } from '../wire/errors.js';
 import type { Runtime } from '../run/runtime.js';
 import { triggerOf } from '../run/blame.js';
 import { reachable } from '../model/users.js';
+import type { Work } from './attempts.js';
 import type { TransactionPipeline } from './pipeline.js';
 import type { Timer } from './context.js';
 import { runCommand, timersOf } from './context.js';
 import type { Draft } from './draft.js';
+import { isHeldIn } from './hold.js';
 import { idsAfter } from './timer-ids.js';
-import type { Cursor, Failure } from './timer-queue.js';
+import type { Cursor, Entry, Failure } from './timer-queue.js';
 import {
   cursorBefore,
   isCurrent,
@@ -29,6 +31,10 @@ import {
 /** Infinity: the queue is empty. */
 export function nextDue(state: AppState, queue: Timer['queue'], cursor: Cursor = null): number {
   return queueOf(new Reader(state), queue, cursor).first()?.at ?? Infinity;
+}
+
+interface TimerWork extends Work {
+  readonly entry: Entry;
 }
 
 interface Batch {
@@ -112,43 +118,86 @@ export class Timers {
   }
 
   private fire(draft: Draft): Batch {
-    const { app, limits, state } = this.runtime;
-    const batch: Batch = { held: this.cursor(), blocked: blockedTables(state), failures: [] };
+    const { runtime, pipeline } = this;
+    const blocked = blockedTables(runtime.state);
+    const batch: Batch = { held: this.cursor(), blocked, failures: [] };
+    if (isHeldIn(draft)) return batch;
     const due = pageOf(draft, queueOf(draft, 'command', batch.held).range({ lte: draft.now }));
-    const works = due.map((entry) => {
-      const [, { id, name, at, attempts, aborts = 0 }] = entry;
-      return {
-        id: `${id} ${attempts}`,
-        name: `command ${name}`,
-        procedure: name,
-        isRepeated: at <= this.began || aborts > 0,
-        entry,
-      };
-    });
-    const timers = timersOf(draft);
-    for (const work of this.pipeline.admit(draft, works)) {
-      const [key, timer] = work.entry;
+    const works = due.map((entry) => workOf(entry, this.began));
+    for (const work of pipeline.admit(draft, works)) {
       // An earlier timer of the batch may have cancelled this one, or set one that comes before it.
       if (!isCurrent(draft, work.entry)) continue;
-      // A copy, because the command may change its input in place.
-      const call = queueOf(draft, 'command', batch.held).first();
-      if (call?.id !== timer.id) break;
-      const { length } = draft.writes;
-      timers.delete(key);
-      try {
-        const command = reachable(app, 'command', call.name, { user: call.user, isTrusted: true });
-        const run = (): unknown => runCommand(app, draft, command, call, idsAfter(call.id));
-        this.pipeline.attempt(work, () => draft.run('a command', limits.recordsRead, run));
-      } catch (error) {
-        if (isOwnRefusal(error)) continue;
-        draft.undo(length);
-        const failed = { ...timer, attempts: timer.attempts + 1 };
-        if (isUnavailable(error) && batch.blocked !== '') batch.held = work.entry;
-        else batch.failures.push(recordFailure(app, draft, [key, failed], error));
-      }
+      if (queueOf(draft, 'command', batch.held).first()?.id !== work.entry[1].id) break;
+      const result = runTimer(runtime, pipeline, draft, work);
+      if (result === 'blocked') batch.held = work.entry;
+      else if (result !== 'done') batch.failures.push(result);
     }
     return batch;
   }
+}
+
+/** For the time of a hold. The timers of rxraft itself are few, so it finds them by their keys. */
+export function runOwnTimers(
+  runtime: Runtime,
+  node: NodeView,
+  pipeline: TransactionPipeline,
+): Observable<never> {
+  const { app, state, report } = runtime;
+  const began = state.now();
+  const names = Object.keys(app.procedures).filter((name) => app.procedures[name]?.ignoresHold);
+  const earliest = (reader: Reader): Entry | undefined =>
+    names
+      .flatMap((name) => pageOf(reader, timersOf(reader).range({ prefix: `${name}/` })))
+      .filter(([, { queue }]) => queue === 'command')
+      .sort(([, a], [, b]) => a.at - b.at || a.order - b.order)[0];
+  const fire = (draft: Draft): Failure | null => {
+    const entry = earliest(draft);
+    if (entry === undefined || entry[1].at > draft.now) return null;
+    const work = workOf(entry, began);
+    pipeline.admit(draft, [work]).next();
+    const result = runTimer(runtime, pipeline, draft, work);
+    // After an exception, `atDeadlines` pauses before it tries again.
+    if (result === 'blocked') throw new AppError(codes.unavailable, blockedTables(state));
+    return result === 'done' ? null : result;
+  };
+  return atDeadlines(node, {
+    now: state.now,
+    next: () => earliest(new Reader(state))?.[1].at ?? Infinity,
+    onDue: () => pipeline.commit$(fire).pipe(tap((failure) => failure && report(...failure))),
+  });
+}
+
+/** `began`: when this leader began to run timers. An earlier one may have deposed the last. */
+function workOf(entry: Entry, began: number): TimerWork {
+  const [, { id, name, at, attempts, aborts = 0 }] = entry;
+  const isRepeated = at <= began || aborts > 0;
+  return { id: `${id} ${attempts}`, name: `command ${name}`, procedure: name, isRepeated, entry };
+}
+
+/** `blocked`: the timer stays unchanged, because it needs a table or index that is not ready. */
+function runTimer(
+  { app, limits, state }: Runtime,
+  pipeline: TransactionPipeline,
+  draft: Draft,
+  work: TimerWork,
+): 'done' | 'blocked' | Failure {
+  const [key, timer] = work.entry;
+  const timers = timersOf(draft);
+  // A copy, because the command may change its input in place.
+  const call = timers.get(key) as Timer;
+  const { length } = draft.writes;
+  timers.delete(key);
+  try {
+    const command = reachable(app, 'command', call.name, { user: call.user, isTrusted: true });
+    const run = (): unknown => runCommand(app, draft, command, call, idsAfter(call.id));
+    pipeline.attempt(work, () => draft.run('a command', limits.recordsRead, run));
+  } catch (error) {
+    if (isOwnRefusal(error)) return 'done';
+    draft.undo(length);
+    if (isUnavailable(error) && blockedTables(state) !== '') return 'blocked';
+    return recordFailure(app, draft, [key, { ...timer, attempts: timer.attempts + 1 }], error);
+  }
+  return 'done';
 }
 
 /** Whether the command itself has decided against its work. Any other refusal needs an operator. */

@@ -21,17 +21,19 @@ import { schedulingOf } from './context.js';
 import type { Draft } from './draft.js';
 import type { Runtime } from '../run/runtime.js';
 import { endingOf } from '../run/runtime.js';
+import { rulesOf } from '../model/migration.js';
 import { synchronous } from '../model/schema.js';
 import { blame } from '../run/blame.js';
 import type { DeclaredTrigger, TriggerChange } from '../model/trigger.js';
 import { changeTrigger, triggersIn } from './trigger-entries.js';
+import { notedScheduling, noteWrites } from './trigger-modes.js';
 import type { StoredTrigger } from '../data/triggers.js';
 import { cursorKey, decodeCursor, findTrigger } from '../data/triggers.js';
 
 /** The triggers of a command's own write have the depth 1. */
 const maxDepth = 32;
 
-export interface TriggerReporting extends Pick<Runtime, 'statistics' | 'warnOnce' | 'runLimit'> {
+export interface TriggerReporting extends Pick<Runtime, 'statistics' | 'runLimit'> {
   readonly clock: TimestampProvider;
 }
 
@@ -60,13 +62,19 @@ export class TriggerQueue {
     const { draft } = this;
     const change = this.changeOf(table, id, value);
     if (change === null) return store();
+    if (this.depth === 0 && this.skipsTriggers(table)) {
+      store();
+      // The caller vouches only for the records that it stores.
+      const isVouched = draft.triggerScope !== null && value !== null;
+      return isVouched ? undefined : noteMissed(draft, this.dueFor(table.name, id));
+    }
     draft.atomically(() => {
       store();
       this.add(table.name, id, change);
       if (this.depth > 0 || this.queue.length === 0) return;
-      if (change.migration !== undefined)
-        this.warnOfMigration(`${change.migration} of ${table.name}`);
+      const { length } = draft.writes;
       this.drain(table.isMigrating ? table.prefix + id : null);
+      if (draft.triggerScope !== null) noteWrites(draft, draft.triggerScope, length);
     });
   }
 
@@ -90,23 +98,37 @@ export class TriggerQueue {
     return migration === undefined ? change : { ...change, migration };
   }
 
-  private add(table: string, id: Key, change: Firing['change']): void {
-    const { draft, queue } = this;
-    const { triggers } = draft.state;
-    const due = triggersIn(draft).filter(
+  /** An operator's write during such a migration has a shape that the triggers can't read. */
+  private skipsTriggers(table: TableLayout): boolean {
+    const { state, triggerScope } = this.draft;
+    if (triggerScope !== null) return triggerScope.mode === 'none';
+    const open = state.openMigration(table);
+    return table.migrations.some(
+      ([own, migrate]) => own === open && rulesOf(migrate).triggers === 'none',
+    );
+  }
+
+  private dueFor(table: string, id: Key): StoredTrigger[] {
+    return triggersIn(this.draft).filter(
       (each) => each.table === table && !this.isLeftToPass(each, id),
     );
+  }
+
+  private add(table: string, id: Key, change: Firing['change']): void {
+    const { draft, queue } = this;
+    const { declared } = draft.state.triggers;
+    const due = this.dueFor(table, id);
     const { length } = queue;
-    for (const trigger of triggers.declared) {
+    for (const trigger of declared) {
       if (!findTrigger(due, trigger)) continue;
       // A trigger may change its records in place.
       const own = queue.length === length ? change : (copyOf(change) as Firing['change']);
       queue.push({ trigger, change: own, depth: this.depth + 1 });
     }
-    for (const each of due) {
-      const isMissed = !each.hasMissed && !findTrigger(triggers.declared, each);
-      if (isMissed) changeTrigger(draft, each, { hasMissed: true });
-    }
+    noteMissed(
+      draft,
+      due.filter((each) => !findTrigger(declared, each)),
+    );
   }
 
   private isLeftToPass(trigger: StoredTrigger, id: Key): boolean {
@@ -153,18 +175,15 @@ export class TriggerQueue {
       throw blame(name, error);
     }
   }
+}
 
-  private warnOfMigration(migration: string): void {
-    const names = this.queue.map(({ trigger }) => trigger.name).join(', ');
-    this.reporting.warnOnce(
-      `triggers in ${migration}`,
-      `the migration ${migration} fires its triggers (${names}). Check that they can read the ` +
-        'old shape in "before", and that no other migration converts their results a second time',
-    );
-  }
+function noteMissed(draft: Draft, triggers: readonly StoredTrigger[]): void {
+  for (const each of triggers) if (!each.hasMissed) changeTrigger(draft, each, { hasMissed: true });
 }
 
 function contextOf(draft: Draft): object {
-  const { schedule, cancel } = schedulingOf(draft.state.triggers.app, draft, null);
-  return { db: databaseOf(draft), now: draft.now, schedule, cancel };
+  const { state, triggerScope, user, now } = draft;
+  const plain = schedulingOf(state.triggers.app, draft, null);
+  const { schedule, cancel } = triggerScope ? notedScheduling(draft, triggerScope, plain) : plain;
+  return { db: databaseOf(draft), user, now, schedule, cancel };
 }

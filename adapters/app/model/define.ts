@@ -334,7 +334,7 @@ export interface AppBuilder<U extends Schema, Tables extends TableDefinitions> {
    *       db.totals.set('all', (db.totals.get('all') ?? 0) + step);
    *     }, { existing: true })
    */
-  readonly trigger: DefineTrigger<Tables>;
+  readonly trigger: DefineTrigger<Tables, OutputOf<U>>;
   readonly app: {
     <P extends Procedures>(procedures: P): App<U, Tables, P>;
     <G extends Group>(groups: G): GroupedApp<U, Tables, G>;

@@ -36,7 +36,7 @@ type WithDefaults<Row, Fields> = Row & {
 export type IndexDefinition<Field = string> =
   readonly Field[] | { readonly unique: readonly Field[] };
 
-/** Gets a record as it is stored: annotate its old type. Returns the new one, or null to delete. */
+/** What `migration` returns. A plain function may delete any record, and fires all triggers. */
 export type Migration = (old: never, key: string) => unknown;
 
 export interface TableDefinition<

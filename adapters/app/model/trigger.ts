@@ -3,7 +3,7 @@ import { ConfigError } from '../../../lib/config.js';
 import type { CommandContext, Procedure, Procedures } from './define.js';
 import type { CommandDatabase, RowOf, TableDefinitions } from './table.js';
 
-/** A trigger has no user, so it schedules only internal commands and tasks. */
+/** What a trigger schedules has no user, so it schedules only internal commands and tasks. */
 export type TriggerContext<Tables extends TableDefinitions> = Pick<
   CommandContext<null, Tables, CommandDatabase<Tables>>,
   'db' | 'now' | 'schedule' | 'cancel'
@@ -26,11 +26,14 @@ export interface TriggerOptions {
 
 export type Trigger = Procedure<'trigger', false, []>;
 
-export interface DefineTrigger<Tables extends TableDefinitions> {
+export interface DefineTrigger<Tables extends TableDefinitions, User = unknown> {
   <Name extends (keyof Tables & string) | `auth.${string}`>(
     table: Name,
     run: (
-      context: TriggerContext<Tables>,
+      context: TriggerContext<Tables> & {
+        /** The user of the command or timer that has written. Null for any other write. */
+        readonly user: User | null;
+      },
       change: TriggerChange<
         Name extends keyof Tables ? RowOf<Tables[Name]> : Record<string, unknown>
       >,

@@ -4,6 +4,7 @@ import * as http from 'node:http';
 import * as https from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
+import { adminCodes } from '../../app/admin/errors.js';
 import type { ExportedRows } from '../../app/admin/reads.js';
 import type { AdminRequest, AdminResults } from '../../app/admin/route.js';
 import { AppError, codes, isUnavailable } from '../../app/wire/errors.js';
@@ -28,6 +29,11 @@ const replySchema = v.object({
     }),
   ),
 });
+
+const reads: readonly AdminRequest['type'][] = ['tables', 'schema', 'get', 'list', 'export'];
+
+/** What a node answers to a request of a later release. */
+const unknownType = /^the request is invalid: Invalid type: Expected \("tables" /;
 
 const maxReplyBytes = 64 << 20;
 const retryMs = 100;
@@ -57,11 +63,7 @@ export class AdminClient {
 
   /** A write applies once. Rejects with an AppError, a NotApplied or an OutcomeUnknown. */
   ask<R extends AdminRequest>(request: R): Promise<AdminResults[R['type']]> {
-    const isWrite =
-      request.type === 'edit' ||
-      request.type === 'run' ||
-      request.type === 'resume' ||
-      request.type === 'dismiss';
+    const isWrite = !reads.includes(request.type);
     this.lane.sequence += 1;
     return this.onAnyNode(isWrite, async (leftMs) => {
       // Leave time for another node, but do not carry a slow query to it.
@@ -112,7 +114,7 @@ export class AdminClient {
   }
 
   /** The body follows `100 Continue`, so a frozen node costs little time and leaves no doubt. */
-  private post(request: AdminRequest, limitMs: number): Promise<IncomingMessage> {
+  private post(request: object, limitMs: number): Promise<IncomingMessage> {
     const { tls } = this;
     const body = Buffer.from(JSON.stringify(request));
     const headers = { ...tls?.headers, expect: '100-continue', 'content-length': body.length };
@@ -171,6 +173,9 @@ function resultOf(text: string): unknown {
   if (!text.startsWith('{')) throw new Error('the reply is not from a node: use node.address');
   const { result, error } = v.parse(replySchema, JSON.parse(text));
   if (error === undefined) return result;
+  if (unknownType.test(error.message)) {
+    throw new AppError(adminCodes.oldLeader, 'the node runs an older rxraft: upgrade all nodes');
+  }
   const { reason, code = reason === 'overloaded' ? codes.unavailable : codes.invalid } = error;
   throw new AppError(String(code), error.message, error.outcome);
 }

@@ -1,7 +1,6 @@
-/** The commands that only apps have: `tables`, `run`, and those for their timers. */
+/** The commands that only apps have: `tables`, `run`, `dismiss`, and those for their work. */
 import type { Command } from 'commander';
 import type { TableSummary } from '../../app/admin/reads.js';
-import { timersTable } from '../../app/data/layout.js';
 import { AppError } from '../../app/wire/errors.js';
 import { stripControlChars, stripControlCharsInLines, table, toJson } from '../../codec/text.js';
 import { textOf } from '../../key-value/json-text.js';
@@ -13,8 +12,8 @@ import { addPastOptions } from '../past/flags.js';
 import type { ReaderFlags } from '../past/readers.js';
 import { withReader } from '../past/readers.js';
 import { AdminClient } from './admin-client.js';
-import { applyEdit } from './records.js';
 import { recordOf, refusalOf } from './text.js';
+import { addWorkCommands } from './work-commands.js';
 
 interface RunFlags extends ClientFlags {
   readonly as?: string;
@@ -24,12 +23,6 @@ interface RunFlags extends ClientFlags {
 interface TablesFlags extends ReaderFlags {
   readonly json?: true;
 }
-
-const timerCommands = [
-  ['retry', 'Run a timer or a failed task of an app now.'],
-  ['cancel', 'Remove a timer or a failed task of an app.'],
-  ['skip', 'Skip the firings of a cron that are due.'],
-] as const;
 
 export function addAppCommands(program: Command): void {
   addPastOptions(client(program, 'tables', 'Print the tables of an app.'))
@@ -43,14 +36,7 @@ export function addAppCommands(program: Command): void {
     .option('--as <user>', 'the user as JSON; internal ones need none')
     .option('--file <path>', 'read the input from a file')
     .action(run);
-  for (const [type, description] of timerCommands) {
-    keyCommand(program, type, description)
-      .argument('<timer>', `NAME/KEY: see rxraft list '${timersTable}/'`)
-      .action((name: string, flags: ClientFlags) =>
-        applyEdit({ type, table: timersTable, key: name.replace(/^\$timers\//, '') }, flags),
-      );
-  }
-  client(program, 'resume', 'End the hold of a restored app: run its timers.').action(resume);
+  addWorkCommands(program);
   client(program, 'dismiss', 'Accept the missed changes or the removal of a trigger.')
     .argument('<trigger>', 'its name in the app: see rxraft status')
     .action(dismiss);
@@ -65,12 +51,6 @@ const dismissals = {
 async function dismiss(name: string, flags: ClientFlags): Promise<void> {
   const result = await new AdminClient(flags).ask({ type: 'dismiss', name });
   await writeOutput(`The trigger ${name} ${dismissals[result]}.\n`);
-}
-
-async function resume(flags: ClientFlags): Promise<void> {
-  const wasHeld = await new AdminClient(flags).ask({ type: 'resume' });
-  const text = wasHeld ? 'The hold has ended' : 'The app is not on hold';
-  await writeOutput(`${text}: timers, tasks and crons run.\n`);
 }
 
 async function printLiveTables(flags: TablesFlags): Promise<void> {

@@ -4,6 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Edit } from '../../app/admin/edits.js';
 import { adminCodes } from '../../app/admin/errors.js';
 import { requireRoom, toTagged } from '../../app/admin/record-text.js';
+import type { TriggerMode } from '../../app/model/migration.js';
 import type { ErrorFields } from '../../app/wire/errors.js';
 import { codes } from '../../app/wire/errors.js';
 import { stripControlChars } from '../../codec/text.js';
@@ -21,6 +22,7 @@ import { openInput } from '../lines.js';
 import { printNote } from '../past/flags.js';
 import { withProgress } from '../progress.js';
 import { AdminClient } from './admin-client.js';
+import { ImportSender } from './import-sender.js';
 import { leftCount, pathOf, recordCount, refusalOf } from './text.js';
 
 interface Line extends Readonly<Position> {
@@ -32,6 +34,7 @@ type Source = AsyncIterable<KeyedRecord & { readonly table?: string }>;
 export interface ImportFlags extends ClientFlags, Partial<RowFlags> {
   readonly keepUnknown?: true;
   readonly missing?: true;
+  readonly triggers?: TriggerMode;
 }
 
 export interface ImportOptions {
@@ -41,6 +44,8 @@ export interface ImportOptions {
   readonly rows?: RowFlags | undefined;
   readonly isMissingOnly?: boolean | undefined;
   readonly keepsUnknown?: boolean | undefined;
+  /** Default `all`. */
+  readonly triggers?: TriggerMode | undefined;
   /** Runs before the first record of each table is sent. */
   readonly onTable?: (name: string) => void;
 }
@@ -49,8 +54,8 @@ const maxBatch = { lines: 500, length: 256 << 10 };
 const linesPerTurn = 50;
 const maxNamedDuplicates = 100;
 
-/** What a node of 0.4 answers to the newer requests, and its leader to `skipsExisting`. */
-const oldRefusal = /^the request is invalid.*"(skipsExisting|schema)"$|the record exists already$/;
+/** What a node of 0.4, or its leader, answers to `skipsExisting`. */
+const oldRefusal = /^the request is invalid.*"skipsExisting"$|the record exists already$/;
 
 /** Reads `[table] [file]`. */
 export async function importRecords(
@@ -66,34 +71,30 @@ export async function importRecords(
     throw new UsageError('--key needs one of rxraft tables: rxraft import TABLE FILE --key COLUMN');
   }
   const [table, file] = hasTable ? [first.replace(/\/$/, ''), second ?? '-'] : [undefined, first];
-  const { keepUnknown: keepsUnknown, missing: isMissingOnly } = flags;
+  const { keepUnknown: keepsUnknown, missing: isMissingOnly, triggers } = flags;
   const onTable = (name: string): void => {
-    const { lastMigration: migration, triggers } = tables.find((each) => each.name === name) ?? {};
-    if (triggers !== undefined) {
-      printNote(
-        `Warning: records of ${name} fire its triggers (${triggers.join(', ')}). Do not also ` +
-          'import the tables that those keep, or a total counts each record twice.',
-      );
-    }
+    const migration = tables.find((each) => each.name === name)?.lastMigration;
     if (migration === undefined || rows !== undefined) return;
     printNote(
       `Warning: import runs no migrations. Records of ${name} from before the ` +
         `migration ${migration} must come from rxraft rehearse --export.`,
     );
   };
-  const job = new RecordImport(client, { table, rows, keepsUnknown, isMissingOnly, onTable });
+  const options = { table, rows, keepsUnknown, isMissingOnly, triggers, onTable };
+  const job = new RecordImport(client, options);
   const isInPlace = process.stderr.isTTY && !(file === '-' && process.stdin.isTTY);
   try {
     await withProgress(job.run(openInput(file)), () => `${job.summary} so far`, isInPlace);
   } finally {
     // The job reads ahead, and may still wait for its pipe.
     if (file === '-') process.stdin.destroy();
-    for (const warning of job.warnings) process.stderr.write(`${warning}\n`);
+    for (const line of [...job.warnings, ...job.sender.report(tables)]) printNote(line);
   }
   process.stderr.write(`${job.summary}.\n`);
 }
 
 export class RecordImport {
+  readonly sender: ImportSender;
   private count = 0;
   private left = 0;
   /** The missing records whose unique value another record has taken since. */
@@ -106,7 +107,9 @@ export class RecordImport {
   constructor(
     private readonly client: AdminClient,
     private readonly options: ImportOptions = {},
-  ) {}
+  ) {
+    this.sender = new ImportSender(client, options.triggers ?? 'all');
+  }
 
   get summary(): string {
     const left = this.options.isMissingOnly ? leftCount(this.left) : '';
@@ -132,7 +135,7 @@ export class RecordImport {
       const { last } = this;
       const lines = last ? `, up to ${describeLine(last.lastLine, last.row)}` : '';
       const text = errorMessage(cause);
-      const hint = oldRefusal.test(text) ? '. For --missing and --key, upgrade all nodes' : '';
+      const hint = oldRefusal.test(text) ? '. For --missing, upgrade all nodes' : '';
       const message = `${text}${hint}\n${this.leftOut}${this.summary}${lines}`;
       if (!(cause instanceof OutcomeUnknown)) throw new InputError(`${message}.`, { cause });
       throw new OutcomeUnknown(`${message}, and maybe more. Import the file again.`, { cause });
@@ -158,7 +161,7 @@ export class RecordImport {
   private async send(batch: Line[]): Promise<void> {
     while (batch.length > 0) {
       const edits = batch.slice(0, 2 * this.batchLines).map(({ edit }) => edit);
-      const { count, skipped = [], error } = await this.client.ask({ type: 'edit', edits });
+      const { count, skipped = [], error } = await this.sender.send(edits);
       this.pace(count === edits.length);
       this.count += count - skipped.length;
       this.left += skipped.length;

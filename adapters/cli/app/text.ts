@@ -9,7 +9,7 @@ import {
 } from '../../app/admin/record-text.js';
 import type { ErrorFields } from '../../app/wire/errors.js';
 import { codes } from '../../app/wire/errors.js';
-import { stripControlChars, toText } from '../../codec/text.js';
+import { counted, stripControlChars, toText } from '../../codec/text.js';
 import { errorMessage } from '../../errors.js';
 import { TooLarge } from '../../key-value/input.js';
 import { parseJson } from '../../key-value/json-text.js';
@@ -30,7 +30,7 @@ export function pathOf({ table, key }: Place): string {
 }
 
 export function recordCount(count: number): string {
-  return `${count.toLocaleString('en-US')} ${count === 1 ? 'record' : 'records'}`;
+  return counted(count, 'record');
 }
 
 /** The end of the summary of `import --missing`. */

@@ -94,11 +94,10 @@ function progressOf({ reports }: AppRehearsal): string {
 
 function summaryOf(
   state: AppState,
-  { reports, warnings }: AppRehearsal,
+  { reports }: AppRehearsal,
   mayDelete: readonly string[],
 ): { text: string; isSound: boolean } {
   const lines = reports.map(formatMigration);
-  for (const text of warnings.values()) lines.push(`Warning: ${text}.`);
   const objections = [...state.tables.values()]
     .filter((table) => state.missingMigration(table))
     .map((table) => `The app ${state.obstacleOf(table)}.`);

@@ -1,6 +1,7 @@
 /** The text that `rehearse --app` prints. */
 import { maxSlowRecords } from '../../app/admin/rehearsal.js';
 import type { MigrationReport, RecordOutcome, Sample } from '../../app/admin/rehearsal.js';
+import { describeEffects } from '../../app/data/trigger-effects.js';
 import { describeCounts } from '../../app/leader/migration-progress.js';
 import { stripControlChars } from '../../codec/text.js';
 import { pathOf, recordCount } from '../app/text.js';
@@ -13,6 +14,7 @@ export function formatMigration(report: MigrationReport): string {
   const { table, name, counts, samples } = report;
   const failed = `${counts.failed.toLocaleString('en-US')} ${counts.failed ? 'FAILED' : 'failed'}`;
   const lines = [`${name} of ${table}: ${describeCounts(counts)}, ${failed}`];
+  lines.push(...describeEffects(report.effects).map((text) => `  ${text}`));
   if (report.isSecret) lines.push('  no samples: the table is secret');
   for (const outcome of Object.keys(samples) as RecordOutcome[]) {
     for (const sample of samples[outcome]) {
@@ -38,6 +40,19 @@ export function objectionsTo(report: MigrationReport, mayDelete: readonly string
     objections.push(
       `${name} would DELETE ${share(counts.deleted)}. ` +
         `If you intend that, add --may-delete ${table}.`,
+    );
+  }
+  if (counts.deleted > report.mayDelete) {
+    objections.push(
+      `${name} would STOP: it deletes ${recordCount(counts.deleted)}, and its mayDelete allows ` +
+        `${Math.max(report.mayDelete, 0).toLocaleString('en-US')}. Correct it, or raise mayDelete.`,
+    );
+  }
+  for (const [kind, other, count] of report.effects) {
+    if (kind !== 'deleted' || mayDelete.includes(other)) continue;
+    objections.push(
+      `The triggers of ${name} would DELETE ${recordCount(count)} of ${other}. ` +
+        `If you intend that, add ${other} to --may-delete.`,
     );
   }
   return objections;

@@ -1,0 +1,59 @@
+/** Runs one write of an import or a migration in its `TriggerMode`, and notes what triggers do. */
+import { isIndexKey } from '../data/layout.js';
+import type { TriggerEffect } from '../data/trigger-effects.js';
+import type { TriggerMode } from '../model/migration.js';
+import { namesOf } from '../model/procedures.js';
+import type { Scheduling } from './context.js';
+import type { Draft } from './draft.js';
+
+export interface TriggerScope {
+  readonly mode: TriggerMode;
+  readonly effects: TriggerEffect[];
+}
+
+/** The effects are not summed up yet. */
+export function withTriggerMode<Result>(
+  draft: Draft,
+  mode: TriggerMode,
+  write: () => Result,
+): { readonly result: Result; readonly effects: readonly TriggerEffect[] } {
+  const { effects } = (draft.triggerScope = { mode, effects: [] });
+  try {
+    return { result: write(), effects };
+  } finally {
+    draft.triggerScope = null;
+  }
+}
+
+/** Notes each record that the writes after this many have changed. */
+export function noteWrites(draft: Draft, { effects }: TriggerScope, kept: number): void {
+  for (const { key, fields } of draft.changesAfter(kept)) {
+    if (isIndexKey(key) || key.startsWith('$')) continue;
+    effects.push([fields === null ? 'deleted' : 'written', key.slice(0, key.indexOf('/')), 1]);
+  }
+}
+
+/** A call that is dropped runs first, so that it has its usual errors and result. */
+export function notedScheduling(
+  draft: Draft,
+  { mode, effects }: TriggerScope,
+  { schedule, cancel }: Scheduling,
+): Scheduling {
+  const { app } = draft.state.triggers;
+  const drops = mode === 'writes';
+  return {
+    schedule: (when, target, input) => {
+      const { length } = draft.writes;
+      schedule(when, target, input);
+      if (drops) draft.undo(length);
+      effects.push([drops ? 'notScheduled' : 'scheduled', namesOf(app, target)[0], 1]);
+    },
+    cancel: (target, key) => {
+      const { length } = draft.writes;
+      if (!cancel(target, key)) return false;
+      if (drops) draft.undo(length);
+      effects.push([drops ? 'notCancelled' : 'cancelled', namesOf(app, target)[0], 1]);
+      return true;
+    },
+  };
+}

@@ -1,0 +1,86 @@
+/** Declares a migration of a table, with what it may delete and what its triggers may do. */
+import { ConfigError } from '../../../lib/config.js';
+import type { Migration, TableDefinitions } from './table.js';
+
+export const triggerModes = ['all', 'writes', 'none'] as const;
+
+/**
+ * What the triggers of a table do in a migration or an import.
+ *
+ * - `all`: they run, as for any write. This is for new data.
+ * - `writes`: they run and write records, but what they schedule or cancel is dropped, and counted.
+ *   So totals stay right, and no mail or payment is repeated.
+ * - `none`: they do not run, and you vouch for their results. This is for a change of shape. A
+ *   migration that deletes a record sets `hasMissed` of `triggerState`.
+ */
+export type TriggerMode = (typeof triggerModes)[number];
+
+export interface MigrationOptions {
+  /**
+   * How many records of its table it may delete. It stops before one more, and a deploy with
+   * corrected code or a higher number goes on from there. `Infinity` drops a table. Default 0.
+   */
+  readonly mayDelete?: number;
+  /** A table with triggers needs it. */
+  readonly triggers?: TriggerMode;
+}
+
+export interface MigrationRules {
+  readonly change: Migration;
+  readonly mayDelete: number;
+  readonly triggers: TriggerMode | undefined;
+}
+
+/** The command line may have another copy of rxraft than the app that it rehearses. */
+const rulesKey = Symbol.for('rxraft.migration');
+
+/**
+ * `change` gets a record as it is stored, and returns the new one, or null to delete it. A test can
+ * call the result in the same way. Throws a ConfigError.
+ *
+ *     table(Order, { migrations: {
+ *       toCents: migration(({ euros }) => ({ cents: euros * 100 }), { triggers: 'none' }),
+ *       dropDrafts: migration((old) => (old.isDraft ? null : old), {
+ *         mayDelete: 200,
+ *         triggers: 'writes',
+ *       }),
+ *     } })
+ */
+// eslint-disable-next-line @typescript-eslint/no-explicit-any -- no schema has the old shape
+export function migration<Old = any, New = unknown>(
+  change: (old: Old, key: string) => New,
+  options: MigrationOptions = {},
+): (old: NoInfer<Old>, key: string) => NoInfer<New> {
+  if (typeof change !== 'function' || typeof options !== 'object') {
+    throw new ConfigError('migration', 'give a function, and optionally { mayDelete, triggers }');
+  }
+  const { mayDelete = 0, triggers, ...rest } = { ...options };
+  const [other] = Object.keys(rest);
+  if (other !== undefined) throw new ConfigError(other, 'a migration has mayDelete and triggers');
+  if (mayDelete !== Infinity && !(Number.isInteger(mayDelete) && mayDelete >= 0)) {
+    throw new ConfigError('mayDelete', 'give a number of records, or Infinity');
+  }
+  if (triggers !== undefined && !triggerModes.includes(triggers)) {
+    throw new ConfigError('triggers', "give 'all', 'writes' or 'none'");
+  }
+  const rules: MigrationRules = { change, mayDelete, triggers };
+  return Object.assign((old: Old, key: string) => change(old, key), { [rulesKey]: rules });
+}
+
+/** A plain function may delete all records, and fires all triggers. */
+export function rulesOf(migrate: Migration): MigrationRules {
+  const rules = Reflect.get(Object(migrate) as object, rulesKey) as MigrationRules | undefined;
+  return rules ?? { change: migrate, mayDelete: Infinity, triggers: 'all' };
+}
+
+/** Throws a ConfigError if a migration of this table does not say what its triggers do. */
+export function requireTriggerModes(tables: TableDefinitions, table: string): void {
+  for (const [name, migrate] of Object.entries(tables[table]?.migrations ?? {})) {
+    if (rulesOf(migrate).triggers !== undefined) continue;
+    throw new ConfigError(
+      `migration ${name} of ${table}`,
+      "the table has triggers, so add the option triggers: 'none' if only the shape changes, " +
+        "'writes' to keep their results right without scheduling anything, or 'all'",
+    );
+  }
+}
