@@ -1,78 +1,143 @@
-/** What runs while a restored app is on hold, and after it. See timeline.ts. */
-import { EMPTY, Subject } from 'rxjs';
+/** What a hold does to running tasks, due timers and crons. See timeline.ts. */
+import type { ObservableInput } from 'rxjs';
+import { EMPTY, fromEvent, map, mergeMap, NEVER, Subject } from 'rxjs';
 import { it, vi } from 'vitest';
 import { z } from 'zod';
 import { editCall } from '../../adapters/app/admin/edits.js';
 import type { Target } from '../../adapters/app/client/api.js';
 import { targetOf } from '../../adapters/app/client/api.js';
-import { ownKeys } from '../../adapters/app/data/layout.js';
-import type { App, When } from '../../adapters/app/index.js';
-import { resumeCall } from '../../adapters/app/leader/hold.js';
-import { noValue } from '../../adapters/store/index.js';
-import { AppCluster } from '../../adapters/testing/index.js';
-import { app, procedures, task } from './journal.js';
+import type { TaskContext, TaskOptions } from '../../adapters/app/index.js';
+import { cancelAllCall } from '../../adapters/app/leader/cancel-all.js';
+import { holdCall, resumeCall } from '../../adapters/app/leader/hold.js';
+import { app, procedures, startJournal, task } from './journal.js';
 import { timeline } from './timeline.js';
 
-class HeldCluster<A extends App> extends AppCluster<A> {
-  constructor(program: A) {
-    vi.spyOn(console, 'warn').mockReturnValue();
-    super(program);
-    for (const { runtime } of this.sessions.values()) {
-      runtime.state.store.keyspace.put({
-        key: ownKeys.hold,
-        value: noValue,
-        revision: 1,
-        expiry: 0,
-      });
-    }
-  }
-}
+type Work = (context: TaskContext<string>) => ObservableInput<unknown>;
 
-function start() {
-  const mailed$ = new Subject<string>();
-  const mail = task(z.string(), (_, letter) => {
-    mailed$.next(letter);
-    return EMPTY;
-  });
-  const cluster = new HeldCluster(app({ ...procedures, mail }));
-  const ann = cluster.connect('ann', ['b']);
-  const { calls } = targetOf(cluster.node('b').command) as Target;
+const hangsOnce: Work = ({ attempt }) => (attempt === 1 ? NEVER : EMPTY);
+
+/** `mailed$` and `aborted$` emit the letter of each attempt. */
+function start(work: Work = () => EMPTY, options: TaskOptions = {}) {
+  vi.spyOn(console, 'warn').mockReturnValue();
+  const attempt$ = new Subject<[AbortSignal, string]>();
+  const mail = task(
+    z.string(),
+    (context, letter) => {
+      attempt$.next([context.signal, letter]);
+      return work(context);
+    },
+    options,
+  );
+  const journal = startJournal({}, app({ ...procedures, mail }));
+  const call = (name: string, input: unknown) =>
+    (targetOf(journal.cluster.node('b').command) as Target).calls.command(name, input);
   return {
-    cluster,
-    ann,
-    mailed$,
-    plan: (when: When, name: string) => (letter: string) => ann.command.plan([when, name, letter]),
-    resume: () => calls.command(resumeCall, null),
-    edit: (type: string, key: string) => () =>
-      calls.command(editCall, [{ type, table: '$timers', key }]),
+    ...journal,
+    mailed$: attempt$.pipe(map(([, letter]) => letter)),
+    aborted$: attempt$.pipe(
+      mergeMap(([signal, letter]) => fromEvent(signal, 'abort', () => letter)),
+    ),
+    /** `h` holds, and `r` resumes. */
+    brake: (marble: string) => call(marble === 'h' ? holdCall : resumeCall, null),
+    cancelAll: (name: string) => () => call(cancelAllCall, { name }),
+    edit: (type: string, key: string) => () => call(editCall, [{ type, table: '$timers', key }]),
   };
 }
 
 it(
-  'commands and queries work, but timers and tasks wait for resume, also after a failover',
-  timeline(1000, ({ act, ask, cut, see, outcome$ }) => {
-    const { cluster, ann, mailed$, plan, resume } = start();
-    act('-t-------', plan({}, 'note'));
-    act('-m------n', plan({}, 'mail'));
-    act('--c------', ann.command.note);
-    cut('---a-.---', cluster);
-    ask('------rr-', resume);
-    see('------yn-', outcome$, { y: true, n: false });
-    see('.-c---t--', ann.query.last());
-    see('------m-n', mailed$);
+  'aborts a running task, and lets a due timer and a cron wait until it ends',
+  timeline(1000, ({ act, see }) => {
+    const { plan, brake, noted$, mailed$, aborted$ } = start(hangsOnce, { timeoutMs: 3000 });
+    act('---h---r---', brake);
+    act('-m---------', plan({}, 'mail'));
+    see('-m-----m---', mailed$);
+    see('---m-------', aborted$);
+    act('-t---------', plan({ afterMs: 3000 }));
+    act('-c---------', plan({ key: 'c', cron: '2,5,11 * * * * *' }));
+    see('--c----(tc)c', noted$);
+  }),
+);
+
+it(
+  'costs a task none of its attempts, however often it aborts one',
+  timeline(1000, ({ act, see }) => {
+    const hangs: Work = ({ attempt }) => (attempt < 7 ? NEVER : EMPTY);
+    const options = { attempts: 1, timeoutMs: 1500, backoffMs: 1 };
+    const { plan, brake, mailed$, report$ } = start(hangs, options);
+    act('-m------------', plan({}, 'mail'));
+    act('--hrhrhrhrhrhr', brake);
+    see('-m-m-m-m-m-m-m', mailed$);
+    see('--------------', report$);
+  }),
+);
+
+it(
+  'repeats an aborted attempt only after its timeout, because it may ignore its signal',
+  timeline(1000, ({ act, see }) => {
+    const { plan, brake, mailed$ } = start(hangsOnce, { timeoutMs: 5000, backoffMs: 1 });
+    act('-m-----', plan({}, 'mail'));
+    act('--hr---', brake);
+    see('-m----m', mailed$);
+  }),
+);
+
+it(
+  'lets commands and queries work, and lasts through a failover and a restart of all nodes',
+  timeline(1000, ({ act, ask, cut, run, see, outcome$ }) => {
+    const { cluster, ann, mailed$, plan, brake } = start();
+    ask('-hh---------rr-', brake);
+    see('-yn---------yn-', outcome$, { y: true, n: false });
+    act('--t------------', plan({}, 'note'));
+    act('--m-----------n', plan({}, 'mail'));
+    act('---c-----------', ann.command.note);
+    cut('----a-.--------', cluster);
+    run('-------!^------', cluster);
+    see('.--c--------t--', ann.query.last());
+    see('------------m-n', mailed$);
+  }),
+);
+
+it(
+  'stops the work that is due while the hold is on its way to the disks',
+  timeline(1000, ({ act, see }) => {
+    const { ann, brake, noted$, mailed$ } = start();
+    const inOneTurn = () =>
+      Promise.all([
+        ann.command.plan([{}, 'note', 't']),
+        ann.command.plan([{}, 'mail', 'm']),
+        brake('h'),
+      ]);
+    act('-x--', inOneTurn);
+    act('---r', brake);
+    see('---t', noted$);
+    see('---m', mailed$);
   }),
 );
 
 it(
   'an operator cancels a task and skips the due firings of a cron, and the rest runs',
   timeline(1000, ({ act, see }) => {
-    const { mailed$, plan, resume, edit } = start();
+    const { mailed$, plan, brake, edit } = start();
+    act('-h----r--', brake);
     act('-x-------', plan({ key: 'x' }, 'mail'));
     act('-s-------', plan({ key: 's', cron: '2,3,8 * * * * *' }, 'mail'));
     act('-k-------', plan({ key: 'k', cron: '2 * * * * *' }, 'mail'));
     act('----c----', edit('cancel', 'mail/x'));
     act('----ss---', edit('skip', 'mail/s'));
-    act('------r--', resume);
     see('------k-s', mailed$);
+  }),
+);
+
+it(
+  'cancel --all removes an aborted and a pending task, and leaves a cron and other names',
+  timeline(1000, ({ act, see }) => {
+    const { mailed$, noted$, plan, brake, cancelAll } = start(hangsOnce, { timeoutMs: 60_000 });
+    act('--h--r---', brake);
+    act('-a-p-----', plan({}, 'mail'));
+    act('---t-----', plan({}, 'note'));
+    act('---c-----', plan({ key: 'c', cron: '7 * * * * *' }, 'mail'));
+    act('----x----', cancelAll('mail'));
+    see('-a-----c-', mailed$);
+    see('-----t---', noted$);
   }),
 );

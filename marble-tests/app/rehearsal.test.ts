@@ -1,13 +1,13 @@
 /** What a rehearsal of migrations reports. cluster/migration-guide.test.ts runs the command. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { noop } from 'rxjs';
+import { EMPTY, noop } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { AppState } from '../../adapters/app/data/app-state.js';
 import { keyOfText } from '../../adapters/app/data/layout.js';
 import type { App } from '../../adapters/app/index.js';
-import { defineApp, table } from '../../adapters/app/index.js';
+import { defineApp, migration, table } from '../../adapters/app/index.js';
 import { rehearsalVariable } from '../../adapters/app/admin/rehearsal-flag.js';
 import { AppRehearsal } from '../../adapters/app/admin/rehearsal.js';
 import { RunLimit } from '../../adapters/app/run/run-limit.js';
@@ -58,6 +58,33 @@ it('runs triggers, after the migrations of the tables that they use', async () =
     'plusOne of rows: 1 changed, 0 unchanged, 0 deleted, 2 FAILED',
   ]);
   expect(text).toContain('trigger check: no');
+});
+
+it.each([
+  ['all', 'scheduled refund 300 times'],
+  ['writes', 'tried to schedule refund 300 times, which was dropped'],
+] as const)('reports and judges what the triggers %s do', async (triggers, scheduled) => {
+  const drop = migration(() => null, { mayDelete: 299, triggers });
+  const { app, task, trigger } = defineApp({
+    user: z.string(),
+    tables: { rows: table(Row, { migrations: { drop } }), notes: table(Row) },
+  });
+  const cascade = trigger('rows', ({ db, schedule }, { key }) => {
+    db.notes.delete(key);
+    schedule({}, 'refund');
+  });
+  const data = { ...rows(300), 'notes/1000': { n: 1 }, 'notes/1299': { n: 1 } };
+  const { reports, text } = await rehearseApp(data, app({ cascade, refund: task(() => EMPTY) }));
+  expect(text).toContain(`  Triggers DELETED 2 records of notes\n  Triggers ${scheduled}\n`);
+  const objections = (tables: string[]) => reports.flatMap((each) => objectionsTo(each, tables));
+  const stop =
+    'drop would STOP: it deletes 300 records, and its mayDelete allows 299. ' +
+    'Correct it, or raise mayDelete.';
+  expect(objections(['rows', 'notes'])).toEqual([stop]);
+  expect(objections(['rows'])).toEqual([
+    stop,
+    expect.stringContaining('add notes to --may-delete'),
+  ]);
 });
 
 it('counts each migration, goes on past failures, and keeps few samples', async () => {

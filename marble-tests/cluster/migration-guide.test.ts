@@ -68,7 +68,7 @@ it('a rehearsal shows the mistake, and brings back what its deploy has deleted',
   expect(await type(wayBack.replaceAll('28672', revision))).toEqual([1, 0, 0]);
   const { stderr } = await shell(`rxraft export customers --from archive --at ${revision} |
     rxraft import --missing`);
-  expect(stderr).toContain('from before the migration addDomain must come from rxraft rehearse');
+  expect(stderr).toContain('customers has passed the migration addDomain, and import runs none');
   await last.node.stop();
 });
 

@@ -1,10 +1,11 @@
-/** A trigger beside a node of the last release without triggers. */
+/** Triggers and the hold beside a node of an older release. */
+import { writeFileSync } from 'node:fs';
 import { afterEach, expect, it } from 'vitest';
 import type { Run } from '../cluster/cluster.js';
 import { cleanUp, stopAll, temporaryFolder, until, untilReady } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import type { Version } from './versions.js';
-import { current, releasesWithFiles } from './versions.js';
+import { current, releasesWithFiles, releasesWithTriggers } from './versions.js';
 
 afterEach(cleanUp);
 
@@ -47,4 +48,44 @@ it('waits for an older member, even a stopped one, and reports when one has led'
     await add();
     expect(await status()).toContain('seen of counts, which has missed changes');
   }
+});
+
+it('refuses the brake beside a member of 0.5, and imports under it as that release does', async () => {
+  const [older] = releasesWithTriggers as [Version];
+  const [a = '', b = '', c = ''] = await freeAddresses(3);
+  const folder = temporaryFolder();
+  const start = (version: Version, id: string, address: string): Run => {
+    const flags = `--id ${id} --data ${folder}/${id} --listen ${address} --trigger`;
+    const args = [...flags.split(' '), '--peers', `a=${a},b=${b},c=${c}`];
+    return version.start(args, 'marble-tests/releases/counter-app.mjs');
+  };
+  const rxraft = async (line: string, node = a) => {
+    const run = current.start([...line.split(' '), '--nodes', node]);
+    return `${(await run.ended).code} ${run.output}`;
+  };
+  const file = `${folder}/counts.jsonl`;
+  writeFileSync(file, '{"table":"counts","key":"all","record":7}\n');
+
+  start(current, 'a', a);
+  start(current, 'b', b);
+  const third = start(older, 'c', c);
+  await untilReady([a, b, c]);
+  await rxraft('transfer a');
+  expect(await rxraft('hold')).toMatch(/^1 .*an older rxraft or do not answer \(c\)/s);
+  await rxraft('transfer c');
+  for (const node of [a, c]) {
+    for (const line of ['hold', 'cancel --all confirm', `import ${file} --triggers writes`]) {
+      expect(await rxraft(line, node)).toMatch(/^1 .*older rxraft/s);
+    }
+  }
+  expect(await rxraft('get counts/all')).toContain('not found');
+  for (const node of [a, c]) {
+    expect(await rxraft(`import ${file}`, node)).toMatch(/^0 .*does not report them.*Imported 1/s);
+  }
+  expect(await rxraft('get counts/seen')).toBe('0 1\n');
+
+  await stopAll([third]);
+  start(current, 'c', c);
+  await untilReady([a, b, c]);
+  expect(await rxraft('hold')).toMatch(/^0 The app is on hold/);
 });

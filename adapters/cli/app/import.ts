@@ -76,8 +76,8 @@ export async function importRecords(
     const migration = tables.find((each) => each.name === name)?.lastMigration;
     if (migration === undefined || rows !== undefined) return;
     printNote(
-      `Warning: import runs no migrations. Records of ${name} from before the ` +
-        `migration ${migration} must come from rxraft rehearse --export.`,
+      `The table ${name} has passed the migration ${migration}, and import runs none. ` +
+        'Older records must come from rxraft rehearse --export.',
     );
   };
   const options = { table, rows, keepsUnknown, isMissingOnly, triggers, onTable };

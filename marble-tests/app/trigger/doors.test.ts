@@ -78,12 +78,6 @@ it('fails a migration whose trigger reads other records of its table', async () 
   );
 });
 
-it('warns once that a migration fires triggers', async () => {
-  const shop = await new Shop(version({ revenue })).fill(3);
-  await shop.complete(version({ revenue }, { orders }));
-  expect(shop.logged.filter((text) => text.includes('its triggers (revenue)'))).toHaveLength(1);
-});
-
 it('names the trigger in which an import runs out of time', async () => {
   const slow = trigger('orders', () => shop.block(60));
   const shop: Shop = new Shop(version({ slow, revenue }), { maxRunMs: 50 });

@@ -172,10 +172,10 @@ it.each([
   expect(define).toThrow(text);
 });
 
-it('has the types of its table, and no user', () => {
+it('has the types of its table and its user', () => {
   const typed = trigger('orders', (context, { before }) => {
     expectTypeOf(before?.cents).toEqualTypeOf<number | undefined>();
-    expectTypeOf(context).not.toHaveProperty('user');
+    expectTypeOf(context.user).toEqualTypeOf<string | null>();
   });
   expect(typed.kind).toBe('trigger');
 });

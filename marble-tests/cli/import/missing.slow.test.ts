@@ -40,7 +40,7 @@ it('stops at a leader that does not know the option', async () => {
   await load(lines('record', 1, 'b'));
   const ask = client.ask.bind(client);
   vi.spyOn(client, 'ask').mockImplementation((request) => {
-    if (request.type !== 'edit') return ask(request);
+    if (request.type !== 'import') return ask(request);
     const edits = request.edits.map((edit) => ({ ...edit, skipsExisting: undefined }));
     return ask({ ...request, edits });
   });

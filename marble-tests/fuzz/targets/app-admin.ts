@@ -72,7 +72,21 @@ function validRequests(random: Random): { [R in AdminRequest as R['type']]: Requ
     export: { type: 'export', prefix },
     edit: { type: 'edit', edits: [set, other, set].slice(random.below(3)), lane },
     dismiss: { type: 'dismiss', name: 'revenue', lane },
+    import: {
+      type: 'import',
+      edits: [set, other, set].slice(random.below(3)),
+      triggers: random.oneOf('all' as const, 'writes' as const, 'none' as const),
+      filled: [table],
+      lane,
+    },
+    hold: { type: 'hold', lane },
     resume: { type: 'resume', lane },
+    cancelAll: {
+      type: 'cancelAll',
+      name: random.oneOf('remind', '$cron', '', key.slice(0, 64)),
+      after: random.oneOf(undefined, key),
+      lane,
+    },
     run: {
       type: 'run',
       name: random.oneOf('read', 'search', 'fail', 'change', 'reset', '$edit'),
