@@ -38,7 +38,23 @@ it('runs the commands of the manual', async () => {
   expect(stderr).toMatch(/Exported 2 records at revision [1-9].*\nImported 2 records/);
 });
 
+it('holds, counts and cancels the work, as the manual does', async () => {
+  const page = readFileSync(new URL('../../docs/APP-OPERATING.md', import.meta.url), 'utf8');
+  const block = /```sh\n(rxraft hold[^`]*)/.exec(page)?.[1] ?? '';
+  const before = `rxraft run hold A3 --as '{"id":"cy"}'`;
+  const script = `rxraft() { node "${program}" "$@"; }\n${before}\n${block}rxraft list '$timers/'`;
+  const options = { cwd: folder, env: { ...process.env, ...env } };
+  const { stdout } = await promisify(execFile)('sh', ['-ec', script], options);
+  expect(stdout).toMatch(/is on hold: no timer, task or cron runs.*^release +1$/ms);
+  expect(stdout).toMatch(/^Cancelled 1 of release\.\nThe hold has ended[^\n]*\n$/m);
+  expect(stdout).not.toContain('$timers/');
+  expect(readFileSync(`${folder}/old.jsonl`, 'utf8')).toContain('"key":"release/A3"');
+});
+
 it.each([
+  ['cancel --all release/A1', 2, 'a name without a key'],
+  ['cancel --all relase', 1, 'no timer, command or task has the name "relase"'],
+  ['import seats --triggers off', 2, 'all, writes, none'],
   ['import seats', 0, 'Imported 1 record.'],
   ['list seats/ --reverse --limit 1 --json', 0, `{"table":"seats","key":"B1","record":${seat}}`],
   [`put seats/B1 ${seat} --if {}`, 1, 'the record is different'],

@@ -1,7 +1,7 @@
 /** Runs the commands of docs/MIGRATIONS.md, and compares what they print. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { afterEach, expect, it, onTestFinished } from 'vitest';
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import type { App } from '../../adapters/app/index.js';
 import { defineApp, table } from '../../adapters/app/index.js';
@@ -52,6 +52,7 @@ async function deploy(code: string, name: string) {
 
 it('a rehearsal shows the mistake, and brings back what its deploy has deleted', async () => {
   expect(blocks).toHaveLength(3);
+  const printed = vi.spyOn(console, 'log').mockReturnValue();
   await fill();
   guide.write(mistaken, 'shop', 'js');
   expect(await type(rehearsal)).toEqual([1]);
@@ -65,7 +66,8 @@ it('a rehearsal shows the mistake, and brings back what its deploy has deleted',
 
   const last = await deploy(corrected, 'corrected');
   guide.write(`console.log('hello'); setInterval(() => {}, 1000);\n${corrected}`, 'shop', 'js');
-  expect(await type(wayBack.replaceAll('28672', revision))).toEqual([1, 0, 0]);
+  expect(await type(wayBack.replaceAll('28672', revision))).toEqual([0, 1, 0, 0, 0, 0, 0]);
+  expect(printed).not.toHaveBeenCalled();
   const { stderr } = await shell(`rxraft export customers --from archive --at ${revision} |
     rxraft import --missing`);
   expect(stderr).toContain('customers has passed the migration addDomain, and import runs none');

@@ -18,7 +18,7 @@ it('a total includes stored orders, and is repaired after a rollback', async () 
   const [listen = ''] = await freeAddresses(1);
   const folder = temporaryFolder();
   const { shell, type } = terminal(folder, listen);
-  const [first = '', status = '', repair = '', ...rest] = consoleBlocks(guide.text);
+  const [first = '', load = '', status = '', repair = '', ...rest] = consoleBlocks(guide.text);
   expect([...rest, ...guide.compileErrors()]).toEqual([]);
   const { shop } = await guide.start<{ shop: App }>(guide.programs[0] ?? '', 'shop');
   const earlier = { ...shop, procedures: {} };
@@ -42,7 +42,17 @@ it('a total includes stored orders, and is repaired after a rollback', async () 
   await deploy(shop);
   await type(status);
   expect(await type(repair)).toEqual([0, 0]);
-  const { stderr } = await shell('rxraft export orders | rxraft import');
-  expect(stderr).toContain('fire its triggers (revenue)');
-  expect((await shell('rxraft run total')).stdout).toBe('1500\n');
+  expect(await type(load)).toEqual([0]);
+  expect((await shell('rxraft run total')).stdout).toBe('1550\n');
+
+  // The file has the total first, and then a changed order.
+  await shell('(rxraft export totals; rxraft export orders | sed s/700/701/) > all.jsonl');
+  const refused = await shell('rxraft import all.jsonl');
+  expect(refused).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('--triggers none') as string,
+  });
+  const { stderr } = await shell('rxraft import all.jsonl --triggers none');
+  expect(stderr).toBe('The triggers of orders (revenue) did not run.\nImported 5 records.\n');
+  expect((await shell('rxraft run total')).stdout).toBe('1550\n');
 });

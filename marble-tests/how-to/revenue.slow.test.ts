@@ -56,7 +56,10 @@ it('follows a migration that changes some orders and deletes others', async () =
   await shop.import('orders', orders(300));
   await expectExactReport(shop);
   const halve = '(old) => (old.cents % 2 ? null : { ...old, cents: old.cents / 2 })';
-  const next = code.replace('table(Order)', `table(Order, { migrations: { halve: ${halve} } })`);
+  const migrations = `{ halve: migration(${halve}, { mayDelete: 150, triggers: 'writes' }) }`;
+  const next = code
+    .replace('{ defineApp,', '{ defineApp, migration,')
+    .replace('table(Order)', `table(Order, { migrations: ${migrations} })`);
   await shop.deploy((await load(next)).shop);
   expect(await shop.count('orders')).toBe(150);
   await expectExactReport(shop);

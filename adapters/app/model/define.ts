@@ -86,7 +86,7 @@ export interface TaskContext<User> {
   readonly attempt: number;
   /** In a run of a cron: the time of its firing, in milliseconds. */
   readonly cronTime?: number | undefined;
-  /** Aborted at the timeout, and when this node stops leading. */
+  /** Aborted at the timeout, at `rxraft hold`, and when this node stops leading. */
   readonly signal: AbortSignal;
   /** Runs a command, for example to store a result, or reads a query once. */
   readonly run: {
