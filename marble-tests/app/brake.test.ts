@@ -2,10 +2,9 @@
 import { EMPTY } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { Admin } from '../../adapters/app/admin/admin.js';
 import { cron, Refused } from '../../adapters/app/index.js';
-import type { Sessions } from '../../adapters/app/live/sessions.js';
 import type { Identity } from '../../adapters/server/index.js';
+import type { AppClusterOptions } from '../../adapters/testing/index.js';
 import { app, command, task } from './journal.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
@@ -23,14 +22,13 @@ const program = app({
   repeat: command.internal(({ schedule }) => schedule({ key: 'é', cron: '0 4 * * *' }, 'pay')),
 });
 
-function start(role: Identity['role'] = 'admin') {
+function start(role: Identity['role'] = 'admin', options: AppClusterOptions = {}) {
   const warn = vi.spyOn(console, 'warn').mockReturnValue();
   onTestFinished(() => warn.mockRestore());
-  const cluster = new SteppedCluster(program);
+  const cluster = new SteppedCluster(program, options);
   const audited: string[] = [];
   const audit = (_: Identity, what: string, outcome: string) => audited.push(`${what} ${outcome}`);
-  const sessions = cluster.sessions.get('b') as Sessions;
-  const admin = new Admin(sessions, audit, { name: 'ops', role, prefixes: [], address: '' });
+  const admin = cluster.adminOfB(role, audit);
   const plan = (name: string, count: number) =>
     cluster.settle(cluster.node('b').command.plan([name, count]));
   const cancelAll = async (name: string) => {
@@ -87,6 +85,16 @@ it('holds while a member is down, and says so in the status and the audit log', 
   await cluster.pass(200);
   expect(cluster.statusOfB).toMatchObject({ isHeld: false, notice: undefined });
   expect(audited).toEqual(['hold done', 'resume done']);
+});
+
+it('works in a store that pending work has filled', async () => {
+  const { cluster, admin, cancelAll } = start('admin', { maxStateBytes: 50_000 });
+  const fits = (count: number) => cluster.codeOf(cluster.node('b').command.plan(['pay', count]));
+  for (const count of [50, 1]) while ((await fits(count)) === 'done');
+  expect(await fits(1)).toBe('rxraft/full');
+  expect(await cluster.settle(admin.hold())).toBe(true);
+  await cancelAll('pay');
+  expect(await fits(1)).toBe('done');
 });
 
 it('needs the role admin, also for an import that passes triggers by', async () => {

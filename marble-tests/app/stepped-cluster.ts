@@ -1,6 +1,10 @@
 /** An app in virtual time that passes in steps, so that a test can await its promises. */
-import { VirtualTimeScheduler } from 'rxjs';
+import { noop, VirtualTimeScheduler } from 'rxjs';
 import { onTestFinished } from 'vitest';
+import type { Audit } from '../../adapters/app/admin/admin.js';
+import { Admin } from '../../adapters/app/admin/admin.js';
+import type { Sessions } from '../../adapters/app/live/sessions.js';
+import type { Identity } from '../../adapters/server/index.js';
 import type { ServerFrame } from '../../adapters/app/wire/frames.js';
 import type { App, AppError, ReadOnlyDatabase } from '../../adapters/app/index.js';
 import type { LocalApp } from '../../adapters/app/local.js';
@@ -88,6 +92,12 @@ export class SteppedCluster<A extends App> extends AppCluster<A> {
 
   runtimeOf(id: string) {
     return this.sessions.get(id)?.runtime as Runtime;
+  }
+
+  /** An operator at node b. */
+  adminOfB(role: Identity['role'] = 'admin', audit: Audit = noop): Admin {
+    const who = { name: 'ann', role, prefixes: [], address: '' };
+    return new Admin(this.sessions.get('b') as Sessions, audit, who);
   }
 
   get statusOfB() {

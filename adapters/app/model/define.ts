@@ -8,7 +8,7 @@ import type { AsJson, InputOf, OutputOf, Schema } from './schema.js';
 import { isSchema } from './schema.js';
 import type { CommandDatabase, Database, ReadOnlyDatabase, TableDefinitions } from './table.js';
 import type { PageRequest } from '../wire/page.js';
-import type { DefineTrigger } from './trigger.js';
+import type { DefineTrigger, TriggerContext } from './trigger.js';
 import { triggerFrom } from './trigger.js';
 
 export interface QueryContext<User, Tables extends TableDefinitions> {
@@ -334,7 +334,13 @@ export interface AppBuilder<U extends Schema, Tables extends TableDefinitions> {
    *       db.totals.set('all', (db.totals.get('all') ?? 0) + step);
    *     }, { existing: true })
    */
-  readonly trigger: DefineTrigger<Tables, OutputOf<U>>;
+  readonly trigger: DefineTrigger<
+    Tables,
+    TriggerContext<Tables> & {
+      /** The user of the command or timer that has written. Null for any other write. */
+      readonly user: OutputOf<U> | null;
+    }
+  >;
   readonly app: {
     <P extends Procedures>(procedures: P): App<U, Tables, P>;
     <G extends Group>(groups: G): GroupedApp<U, Tables, G>;

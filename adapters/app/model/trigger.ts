@@ -26,14 +26,11 @@ export interface TriggerOptions {
 
 export type Trigger = Procedure<'trigger', false, []>;
 
-export interface DefineTrigger<Tables extends TableDefinitions, User = unknown> {
+export interface DefineTrigger<Tables extends TableDefinitions, Context = TriggerContext<Tables>> {
   <Name extends (keyof Tables & string) | `auth.${string}`>(
     table: Name,
     run: (
-      context: TriggerContext<Tables> & {
-        /** The user of the command or timer that has written. Null for any other write. */
-        readonly user: User | null;
-      },
+      context: Context,
       change: TriggerChange<
         Name extends keyof Tables ? RowOf<Tables[Name]> : Record<string, unknown>
       >,

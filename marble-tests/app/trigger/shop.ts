@@ -2,10 +2,9 @@
 import { noop } from 'rxjs';
 import { expect, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { Admin } from '../../../adapters/app/admin/admin.js';
+import type { Admin } from '../../../adapters/app/admin/admin.js';
 import type { App, ContextOf, Procedure } from '../../../adapters/app/index.js';
 import { defineApp, table } from '../../../adapters/app/index.js';
-import type { Sessions } from '../../../adapters/app/live/sessions.js';
 import type { AppClusterOptions } from '../../../adapters/testing/app-cluster.js';
 import { SteppedCluster, upTo } from '../stepped-cluster.js';
 
@@ -51,8 +50,7 @@ export class Shop extends SteppedCluster<ReturnType<typeof version>> {
   }
 
   get admin(): Admin {
-    const who = { name: 'ann', role: 'admin', prefixes: [], address: '' } as const;
-    return new Admin(this.sessions.get('b') as Sessions, noop, who);
+    return this.adminOfB();
   }
 
   get firstTrigger() {

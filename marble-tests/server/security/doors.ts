@@ -179,6 +179,8 @@ function skipping(ask: Ask): Ask {
 const record = { table: 'TABLE', key: 'k' };
 const timer = { table: '$timers', key: 'remind/TABLE' };
 const json = '{"text":"changed"}';
+const load = (triggers: string): Ask =>
+  app('import', { edits: [{ type: 'set', ...record, record: json }], triggers, filled: [] });
 const value = plainValues.encode({ text: 'changed' });
 const duplicate = { ...record, record: '{"text":"taken"}' };
 const node = { name: 'a', role: 'node', prefixes: [], address: '' } as const;
@@ -239,9 +241,13 @@ export const doors: readonly Row[] = [
   ['app run, refusal', 'sees', unlessSecret(readersOfAll), run('fail')],
   ['app run, command', 'changes', administers, run('change')],
   ['app dismiss', 'accepted', administers, app('dismiss', { name: 'watch' })],
+  ['app cancelAll', 'accepted', administers, app('cancelAll', { name: 'reset' })],
+  ['app hold', 'accepted', administers, app('hold')],
   ['app resume', 'accepted', administers, app('resume')],
   ['app edit, key of a duplicate', 'sees', writes, edit('set', duplicate)],
   ['edit set', 'changes', writes, edit('set', { ...record, record: json })],
+  ['app import', 'changes', writes, load('all')],
+  ['app import, without triggers', 'changes', administers, load('none')],
   ['edit delete', 'changes', writes, edit('delete', record)],
   ['edit retry', 'changes', writesTimers, edit('retry', timer)],
   ['edit cancel', 'changes', writesTimers, edit('cancel', timer)],
