@@ -49,7 +49,7 @@ it('sends few lines twice to a leader that has time for only 20 in a batch', asy
   const applied: string[] = [];
   let sent = 0;
   vi.spyOn(client, 'ask').mockImplementation((request) => {
-    const edits = request.type === 'edit' ? request.edits : [];
+    const edits = request.type === 'import' ? request.edits : [];
     sent += edits.length;
     applied.push(...edits.slice(0, 20).map(({ key }) => key));
     return Promise.resolve({ count: Math.min(edits.length, 20) });
