@@ -133,6 +133,7 @@ export class DashboardFeed {
     return {
       ...{ type: 'status', canList: true, at: this.now(), node, cluster, pid, role, term, leader },
       ...(this.options.isApp === true && { isApp: true, canBrowse: true, keepsErrors: true }),
+      ...(this.options.isApp === true && { canHold: true, isHeld: status.isHeld === true }),
       ...(procedures && { procedures: busiest(procedures) }),
       ...(status.triggers && { triggers: status.triggers }),
       ...(keys !== undefined && { keys }),

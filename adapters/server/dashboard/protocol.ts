@@ -35,6 +35,10 @@ export interface StatusFrame {
   readonly canBrowse?: boolean;
   /** The same for the request `errors`. */
   readonly keepsErrors?: boolean;
+  /** The same for the requests `hold`, `resume` and `cancelAll`. */
+  readonly canHold?: boolean;
+  /** No timer, task or cron of the app begins. */
+  readonly isHeld?: boolean;
   readonly at: number;
   readonly node: NodeId;
   readonly cluster: string;
@@ -133,6 +137,23 @@ export interface AnswerFrame {
   readonly fault?: string;
   /** The answer to `errors`. Never put them into a status: nodes pass that on to every role. */
   readonly errors?: readonly ErrorText[];
+  /** The answer to `cancelAll`. */
+  readonly cancelled?: Cancelled;
+}
+
+/** One batch of the timers and tasks of a name. */
+export interface Cancelled {
+  readonly count: number;
+  /** The crons of that name, which stay. */
+  readonly crons: number;
+  /** The `after` of the next batch. Undefined: this was the last. */
+  readonly next?: string | undefined;
+}
+
+/** The pending and failed timers, tasks and scheduled crons of one name. */
+export interface Work {
+  readonly name: string;
+  readonly count: number;
 }
 
 /** One page of a table of an app. */
@@ -141,7 +162,11 @@ export interface Sheet {
   readonly tables: readonly TableSummary[];
   /** The timers in each queue. Null: the client may not read all of them. */
   readonly queues: Readonly<Record<string, number>> | null;
+  /** Absent if the client may not read all timers, or the node is older. */
+  readonly work?: readonly Work[];
   readonly canWrite: boolean;
+  /** The client may hold, resume and cancel by name. An older node does not say. */
+  readonly isAdmin?: boolean;
   readonly columns: readonly string[];
   readonly rows: readonly SheetRow[];
   /** The number of all rows that match. Null: counting them would take long. */

@@ -37,6 +37,10 @@ const appRequest = v.variant('type', [
   v.strictObject({ type: v.literal('retry'), id, key }),
   v.strictObject({ type: v.literal('cancel'), id, key }),
   v.strictObject({ type: v.literal('skip'), id, key }),
+  v.strictObject({ type: v.literal('hold'), id }),
+  v.strictObject({ type: v.literal('resume'), id }),
+  // It cancels one batch. The page repeats it, with the `next` of each answer as `after`.
+  v.strictObject({ type: v.literal('cancelAll'), id, name: key, after: v.optional(key) }),
   v.strictObject({
     type: v.literal('errors'),
     id,
@@ -53,6 +57,7 @@ type WithoutId<Request> = Request extends unknown ? Readonly<Omit<Request, 'id'>
 /** A request about the tables, timers and errors of an app. */
 export type AppRequest = WithoutId<v.InferOutput<typeof appRequest>>;
 export type BrowseRequest = Extract<AppRequest, { type: 'browse' }>;
+export type BrakeRequest = Extract<AppRequest, { type: 'hold' | 'resume' | 'cancelAll' }>;
 export type ErrorsRequest = Extract<AppRequest, { type: 'errors' }>;
 
 export function isAppRequest(request: PageRequest | AppRequest): request is AppRequest {

@@ -41,6 +41,14 @@ export async function answerApp(
       case 'delete':
         await admin.delete(request.table, request.key, { ifRevision: request.revision });
         break;
+      case 'hold':
+      case 'resume':
+        await admin[request.type]();
+        break;
+      case 'cancelAll': {
+        const cancelled = await admin.cancelSome(request.name, request.after);
+        return { outcome: 'done', text: '', cancelled };
+      }
       case 'retry':
       case 'cancel':
       case 'skip':

@@ -18,6 +18,7 @@ import { keyOfText, textOfKey, timersTable } from '../../data/layout.js';
 import { unreadinessOf } from '../../data/notices.js';
 import { Reader, stepBytes } from '../../data/reader.js';
 import { rowOf } from '../../data/selection.js';
+import { pendingWork } from '../../data/work.js';
 import { AppError, codes } from '../../wire/errors.js';
 import { queueOf } from '../../leader/timer-queue.js';
 import { nodeTimes } from '../../wire/time-limits.js';
@@ -46,7 +47,9 @@ export function browse(state: AppState, request: BrowseRequest, who: Identity): 
   const sheet: Sheet = {
     tables: summariesOf(state, who),
     queues: mayReadAll(who, timersTable) ? queuesOf(state) : null,
+    ...(mayReadTimers(state, who) && { work: pendingWork(state) }),
     canWrite: includesRole(who.role, 'write'),
+    isAdmin: includesRole(who.role, 'admin') && who.prefixes.length === 0,
     columns: [],
     rows: [],
     total: null,
@@ -72,6 +75,11 @@ export function browse(state: AppState, request: BrowseRequest, who: Identity): 
 
 function mayReadAll({ prefixes }: Identity, table: string): boolean {
   return prefixes.length === 0 || prefixes.some((prefix) => `${table}/`.startsWith(prefix));
+}
+
+function mayReadTimers({ secrets }: AppState, who: Identity): boolean {
+  const refusal = refuseSecrets(secrets, who, withPrefix(`${timersTable}/`));
+  return refusal === null && mayReadAll(who, timersTable);
 }
 
 function queuesOf(state: AppState): Sheet['queues'] {

@@ -155,6 +155,12 @@ export class Model {
     return [...this.nodes.values()].some(({ status }) => status?.canBrowse);
   }
 
+  /** An older node reports a hold only in its notice. */
+  get isHeld(): boolean {
+    const status = this.appTarget?.status;
+    return status?.isHeld ?? status?.notice?.includes('is on hold') === true;
+  }
+
   /** The plain list is for key-value stores, and for apps that have only older nodes. */
   get hasList(): boolean {
     return this.isKeyValueStore && !this.canBrowse;

@@ -18,7 +18,7 @@ import {
 import { ofType } from '../../../../lib/selectors.js';
 import type { DashboardFrame } from '../protocol.js';
 import { maxAppFrameBytes, maxRequestBytes } from '../protocol.js';
-import type { AppRequest, PageAnswer, PageRequest } from '../requests.js';
+import type { AppRequest, BrakeRequest, PageAnswer, PageRequest } from '../requests.js';
 import type { ConnectionEvent } from './connection.js';
 import type { Member, Model } from './model.js';
 import { isResponding } from './model.js';
@@ -51,6 +51,17 @@ export class Requests {
   /** The same for the tables and timers of an app. */
   askApp(asked: AppRequest): Observable<Outcome> {
     return this.send(asked, () => this.model.appTarget, [maxAppFrameBytes, 'the command line']);
+  }
+
+  /** The same for hold, resume and cancel by name, at which an older node would disconnect. */
+  askBrake(asked: BrakeRequest): Observable<Outcome> {
+    return defer(() => {
+      const node = this.model.appTarget;
+      if (node === null || node.status?.canHold) return this.askApp(asked);
+      const remedy = asked.type === 'resume' ? 'run rxraft resume' : 'upgrade all nodes';
+      const text = `${node.id} runs an older rxraft: ${remedy}`;
+      return of<Outcome>({ outcome: 'refused', text, node: node.id, elapsedMs: 0 });
+    });
   }
 
   /** The same for the error texts that one node has of this code. */

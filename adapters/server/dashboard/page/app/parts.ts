@@ -11,6 +11,12 @@ import type { Pager } from './pager.js';
 import type { RecordDialog } from './record-dialog.js';
 import { timeOfCell } from './time-columns.js';
 
+/** These columns of a timer get a line of their own, below the others. */
+const timerDetails = ['error', 'input'];
+
+const paddingChars = 2;
+const readableChars = 14;
+
 export function countText(count: number): string {
   return count.toLocaleString('en');
 }
@@ -30,8 +36,20 @@ export function choice(
   onClick: () => void,
 ): TemplateResult {
   return html`<button aria-current=${isCurrent} @click=${onClick}>
-    <span>${name}</span> <small>${count === 'locked' ? count : countText(count)}</small>
+    <span title=${name}>${name}</span>
+    <small>${count === 'locked' ? count : countText(count)}</small>
   </button>`;
+}
+
+/** The pending work by name. Null: there is none, or the client may not read it. */
+export function workView(pager: Pager, onChoose: (name: string) => void): TemplateResult | null {
+  const { sheet, shownWork } = pager;
+  if (!sheet?.work?.length) return null;
+  const choices = sheet.work.map(({ name, count }) =>
+    choice(name, count, name === shownWork?.name, () => onChoose(name)),
+  );
+  return html`<h2>Pending work</h2>
+    <nav class="choices" aria-label="Pending work">${choices}</nav>`;
 }
 
 export function lockedView(reason: string): TemplateResult {
@@ -64,6 +82,9 @@ export function rowsView(
   const { sheet, outcome, search, cursors, times } = pager;
   const { columns = [], rows = [], total = null, next = null } = sheet ?? {};
   const isTime = columns.map((column) => times.has(search.table, column));
+  const isTimers = search.table === timersName;
+  const detailOf = (at: number): string | typeof nothing =>
+    (isTimers ? timerDetails.find((name) => name === columns[at]) : undefined) ?? nothing;
   const headView = (column: string, at: number): TemplateResult => {
     const hasNumbers = rows.some(({ cells }) => timeOfCell(cells[at] ?? '') !== null);
     const toggle = html`<button
@@ -75,24 +96,25 @@ export function rowsView(
     >
       as time
     </button>`;
-    return html`<th scope="col">
-      ${column} ${hasNumbers && search.table !== timersName ? toggle : nothing}
+    return html`<th scope="col" title=${column} data-detail=${detailOf(at)}>
+      ${column} ${hasNumbers && !isTimers ? toggle : nothing}
     </th>`;
   };
-  const cellView = (cell: string, at: number): TemplateResult =>
-    html`<td title=${cell}>${isTime[at] ? (timeOfCell(cell) ?? cell) : cell}</td>`;
+  const cellView = (cell: string, at: number): TemplateResult => {
+    const text = isTime[at] ? (timeOfCell(cell) ?? cell) : cell;
+    return html`<td title=${cell} data-detail=${detailOf(at)}>${text}</td>`;
+  };
   const rowView = (row: SheetRow): TemplateResult =>
     html`<tr>
-      <th scope="row">
-        <button class="link" @click=${() => dialog.open(search.table, row.key)}>
-          ${keyLabel(row.key)}
-        </button>
-      </th>
+      <th scope="row">${keyButton(row.key, () => dialog.open(search.table, row.key))}</th>
       ${row.cells.map(cellView)}
       ${actionsOf ? html`<td class="actions">${actionsOf(row)}</td>` : nothing}
     </tr>`;
   const table = html`<div class="sheet" tabindex="0" role="group" aria-label="Rows">
-    <table>
+    <table
+      class=${isTimers ? 'timers' : 'records'}
+      .style=${`--fields: ${fieldTracks(columns, rows)}`}
+    >
       <thead>
         <tr>
           <th scope="col">key</th>
@@ -116,6 +138,28 @@ export function rowsView(
       <button ?disabled=${cursors.length === 0} @click=${() => pager.previous()}>Previous</button>
       <button ?disabled=${next === null} @click=${() => pager.next()}>Next</button>
     </div>`;
+}
+
+/** A field shrinks only as far as it stays readable. A table with many fields then scrolls. */
+function fieldTracks(columns: readonly string[], rows: readonly SheetRow[]): string {
+  const tracks = columns.map((column, at) => {
+    const longest = Math.max(
+      column.length,
+      'as time'.length,
+      ...rows.map(({ cells }) => cells[at]?.length ?? 0),
+    );
+    return `minmax(${Math.min(longest + paddingChars, readableChars)}ch, auto)`;
+  });
+  return tracks.join(' ');
+}
+
+/** A key that does not fit loses its middle, because long keys often differ only at their end. */
+function keyButton(key: string, onClick: () => void): TemplateResult {
+  const label = keyLabel(key);
+  const [, start = label, end = ''] = /^(.{12,})(.{6})$/su.exec(label) ?? [];
+  return html`<button class="link row-key" title=${label} aria-label=${label} @click=${onClick}>
+    <span>${start}</span><span>${end}</span>
+  </button>`;
 }
 
 /** Quotes a key of which a part would not show. */

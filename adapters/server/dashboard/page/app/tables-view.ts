@@ -12,7 +12,11 @@ const hint = html`<p class="note">
   <code>2026-01-31</code>, or a bound such as <code>>= 42</code>.
 </p>`;
 
-export function tablesView(pager: Pager, dialog: RecordDialog): TemplateResult {
+export function tablesView(
+  pager: Pager,
+  dialog: RecordDialog,
+  work: TemplateResult | null,
+): TemplateResult {
   const { tables, sheet } = pager;
   const { table, index, isReversed } = pager.search;
   const indexes = tables.find(({ name }) => name === table)?.indexes ?? [];
@@ -25,7 +29,10 @@ export function tablesView(pager: Pager, dialog: RecordDialog): TemplateResult {
   const choices = tables.map(({ name, count, isLocked }) =>
     choice(name, isLocked ? 'locked' : count, name === table, () => pager.show(name)),
   );
-  const nav = html`<nav class="choices" aria-label="Tables">${choices}</nav>`;
+  const nav = html`<div class="side">
+    <nav class="choices" aria-label="Tables">${choices}</nav>
+    ${work}
+  </div>`;
   if (pager.isLocked) return html`${nav} ${lockedView(`The table ${table} is secret.`)}`;
   return html`${nav}
     <section aria-label="Records">

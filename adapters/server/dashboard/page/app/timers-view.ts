@@ -4,6 +4,7 @@ import { html, nothing } from 'lit/html.js';
 import type { SheetRow } from '../../protocol.js';
 import { timersName } from '../../protocol.js';
 import type { Requests } from '../requests.js';
+import type { Brake } from './brake.js';
 import type { Pager } from './pager.js';
 import { choice, failureText, lockedView, rowsView, searchField } from './parts.js';
 import type { RecordDialog } from './record-dialog.js';
@@ -24,11 +25,12 @@ export class TimersView {
     private readonly requests: Requests,
     private readonly pager: Pager,
     private readonly dialog: RecordDialog,
+    private readonly brake: Brake,
   ) {}
 
-  get template(): TemplateResult {
+  view(work: TemplateResult | null): TemplateResult {
     const { pager, dialog, message } = this;
-    const { sheet, search } = pager;
+    const { sheet, search, shownWork } = pager;
     const shown = search.index === '' ? null : search.values[0];
     const all = sheet?.tables.find(({ name }) => name === timersName)?.count ?? 0;
     const queues = Object.entries(queueNames).map(([queue, name]) =>
@@ -40,16 +42,22 @@ export class TimersView {
         }),
       ),
     );
-    const nav = html`<nav class="choices" aria-label="Queues">
-      ${choice('All', all, shown === null, () => pager.show(timersName))}
-      ${sheet?.queues ? queues : nothing}
-    </nav>`;
+    const nav = html`<div class="side">
+      <nav class="choices" aria-label="Queues">
+        ${choice('All', all, shown === null && !shownWork, () => pager.show(timersName))}
+        ${sheet?.queues ? queues : nothing}
+      </nav>
+      ${work}
+    </div>`;
     if (pager.isLocked) {
       return html`${nav} ${lockedView('Timers may have values of the secret tables.')}`;
     }
     return html`${nav}
       <section aria-label="Timers">
-        <div class="bar">${shown === null ? searchField(pager, 'Key begins with') : nothing}</div>
+        <div class="bar">
+          ${shown === null ? searchField(pager, 'Key begins with') : nothing}
+          ${shownWork && this.brake.cancelButton(shownWork)}
+        </div>
         ${rowsView(pager, dialog, sheet?.canWrite ? (row) => this.buttons(row) : undefined)}
         <p role="status" class=${message.isFailure ? 'alarm' : 'note'}>${message.text}</p>
       </section>`;

@@ -5,25 +5,27 @@ import type { Observable } from 'rxjs';
 import { timersName } from '../../protocol.js';
 import type { Model } from '../model.js';
 import type { Requests } from '../requests.js';
+import { Brake } from './brake.js';
 import { CodeView } from './code-view.js';
 import { ErrorsDialog } from './errors-dialog.js';
 import { Pager } from './pager.js';
-import { countText } from './parts.js';
+import { countText, workView } from './parts.js';
 import { RecordDialog } from './record-dialog.js';
 import { tablesView } from './tables-view.js';
 import { TimersView } from './timers-view.js';
 import { needsAttention, triggersOf } from './triggers-view.js';
 
-const tabs = ['Cluster', 'Tables', 'Timers', 'Code'] as const;
+const tabs = ['Tables', 'Timers', 'Code', 'Cluster'] as const;
 type Tab = (typeof tabs)[number];
 
 export class AppViews {
   /** Keeps the rows current while it is subscribed. */
   readonly refreshing$: Observable<unknown>;
-  private tab: Tab = 'Cluster';
+  private tab: Tab = 'Tables';
   private readonly pager: Pager;
   private readonly dialog: RecordDialog;
   private readonly errors: ErrorsDialog;
+  private readonly brake: Brake;
   private readonly timers: TimersView;
   private readonly code: CodeView;
 
@@ -34,12 +36,13 @@ export class AppViews {
   ) {
     this.pager = new Pager(requests, model, draw);
     this.dialog = new RecordDialog(requests, this.pager, draw);
-    this.timers = new TimersView(requests, this.pager, this.dialog);
+    this.brake = new Brake(requests, model, this.pager);
+    this.timers = new TimersView(requests, this.pager, this.dialog, this.brake);
     this.errors = new ErrorsDialog(requests, model, draw);
     this.code = new CodeView(model, this.errors);
     this.refreshing$ = this.pager.refreshing$;
     const asked = new URLSearchParams(location.search).get('view');
-    this.select(tabs.find((tab) => tab.toLowerCase() === asked) ?? 'Cluster');
+    this.select(tabs.find((tab) => tab.toLowerCase() === asked) ?? this.tab);
   }
 
   /** One of these views has the place of the cluster's. */
@@ -48,9 +51,11 @@ export class AppViews {
   }
 
   get template(): TemplateResult {
-    const views = html`<nav class="tabs" aria-label="Views">
-        ${tabs.map((tab) => this.button(tab))}
-      </nav>
+    const views = html`<div class="top">
+        <nav class="tabs" aria-label="Views">${tabs.map((tab) => this.button(tab))}</nav>
+        ${this.brake.holdButton}
+      </div>
+      ${this.brake.template}
       ${this.isShown ? html`<main class="app">${this.view()}</main>` : nothing}`;
     return html`${this.model.canBrowse ? views : nothing} ${this.dialog.template}
     ${this.errors.template}`;
@@ -59,8 +64,7 @@ export class AppViews {
   private button(tab: Tab): TemplateResult {
     const failed = this.failuresIn(tab);
     const onClick = (): void => {
-      history.replaceState(null, '', `?view=${tab.toLowerCase()}${location.hash}`);
-      this.select(tab);
+      this.open(tab);
       this.draw();
     };
     return html`<button aria-current=${tab === this.tab} @click=${onClick}>
@@ -73,6 +77,11 @@ export class AppViews {
     return tab === 'Timers' ? (this.pager.sheet?.queues?.['failed'] ?? 0) : 0;
   }
 
+  private open(tab: Tab): void {
+    history.replaceState(null, '', `?view=${tab.toLowerCase()}${location.hash}`);
+    this.select(tab);
+  }
+
   private select(tab: Tab): void {
     this.tab = tab;
     if (tab === 'Tables') this.pager.showLastTable();
@@ -80,7 +89,14 @@ export class AppViews {
   }
 
   private view(): TemplateResult {
-    if (this.tab === 'Tables') return tablesView(this.pager, this.dialog);
-    return this.tab === 'Timers' ? this.timers.template : this.code.template;
+    if (this.tab === 'Code') return this.code.template;
+    const work = workView(this.pager, (name) => {
+      this.open('Timers');
+      this.pager.showWork(name);
+      this.draw();
+    });
+    return this.tab === 'Tables'
+      ? tablesView(this.pager, this.dialog, work)
+      : this.timers.view(work);
   }
 }
