@@ -38,6 +38,11 @@ async function pageOf({ address }: DeskNode, certs?: string) {
   return { ask, browse, pages };
 }
 
+function linesOf(audit: string): unknown[] {
+  const lines = readFileSync(audit, 'utf8').trim().split('\n');
+  return lines.map((line): unknown => JSON.parse(line));
+}
+
 it('searches by key, and by the typed values of an index', async () => {
   const [node] = await startDesks(['a']);
   await node.command.put({
@@ -132,15 +137,41 @@ it('keeps to roles and prefixes, and logs each write', async () => {
   await some.ask({ type: 'cancel', key: 'mail/later' });
   await reader.ask(remove);
   await some.ask(remove);
-  const lines = (): unknown[] =>
-    readFileSync(audit, 'utf8')
-      .trim()
-      .split('\n')
-      .map((line): unknown => JSON.parse(line));
-  await expect.poll(lines, patiently).toMatchObject([
-    { who: 'some', what: 'get tickets/b', outcome: 'forbidden' },
-    { who: 'some', what: 'cancel $timers/mail/later', outcome: 'forbidden' },
-    { who: 'reader', what: 'delete tickets/a', outcome: 'forbidden' },
-    { who: 'some', what: 'delete tickets/a', outcome: 'done' },
-  ]);
+  await expect
+    .poll(() => linesOf(audit), patiently)
+    .toMatchObject([
+      { who: 'some', what: 'get tickets/b', outcome: 'forbidden' },
+      { who: 'some', what: 'cancel $timers/mail/later', outcome: 'forbidden' },
+      { who: 'reader', what: 'delete tickets/a', outcome: 'forbidden' },
+      { who: 'some', what: 'delete tickets/a', outcome: 'done' },
+    ]);
+});
+
+it('lets only an admin hold, cancel by name and resume, and logs each try', async () => {
+  const [certs, audit] = [newFolder(), join(newFolder(), 'audit')];
+  const [node] = await startDesks(['a'], { certs, audit, client: ['editor=write'] });
+  await node.command.remind();
+  const requests = [
+    { type: 'hold' },
+    { type: 'cancelAll', name: 'mail' },
+    { type: 'resume' },
+  ] as const;
+  for (const [client, outcome, isAdmin, work] of [
+    ['editor', 'refused', false, [{ name: 'mail', count: 2 }]],
+    ['operator', 'done', true, []],
+  ] as const) {
+    const { ask, browse } = await pageOf(node, join(certs, client));
+    for (const request of requests) expect(await ask(request)).toMatchObject({ outcome });
+    expect((await browse()).sheet).toMatchObject({ isAdmin, work });
+  }
+  await expect
+    .poll(() => linesOf(audit), patiently)
+    .toMatchObject([
+      { who: 'editor', what: 'hold', outcome: 'forbidden' },
+      { who: 'editor', what: 'cancel --all "mail"', outcome: 'forbidden' },
+      { who: 'editor', what: 'resume', outcome: 'forbidden' },
+      { who: 'operator', what: 'hold', outcome: 'done' },
+      { who: 'operator', what: 'cancel --all "mail" (2)', outcome: 'done' },
+      { who: 'operator', what: 'resume', outcome: 'done' },
+    ]);
 });

@@ -14,6 +14,7 @@ import { Run } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { chromium } from './chromium.js';
 import { faint } from './contrast.js';
+import { customerKey, startWallet } from './wallet.js';
 
 vi.mock('../../adapters/server/dashboard/embedded.js', () =>
   vi.importActual('../../dist/adapters/server/dashboard/embedded.js'),
@@ -23,17 +24,30 @@ let browser: Browser;
 beforeAll(async () => void (browser = await driver.launch(chromium)));
 afterAll(() => browser.close());
 
-/** The frames of the `older` nodes lack the new fields, and they close at a new request. */
+/** The fields that the frames of an older node lack, and the requests that it knows. */
+const brakeFields = ['canHold', 'isHeld', 'work', 'isAdmin'];
+const withoutBrake = { lacks: brakeFields, knows: /"type":"(list|browse|open)"/ };
+const withoutTabs = {
+  lacks: [...brakeFields, 'canBrowse', 'keepsErrors', 'procedures'],
+  knows: /"type":"list"/,
+};
+
+/** The `older` nodes close the connection at a request that they don't know. */
 async function open(
   { address }: Pick<DeskNode, 'address'>,
   view: string,
-  older: readonly DeskNode[] = [],
+  older: readonly Pick<DeskNode, 'address'>[] = [],
+  { lacks, knows } = withoutTabs,
 ) {
   const page = await browser.newPage({ viewport: { width: 1280, height: 720 } });
   const errors: Error[] = [];
   page.setDefaultTimeout(60_000);
   page.on('pageerror', (error) => errors.push(error));
-  page.on('dialog', (dialog) => void dialog.accept());
+  const user = { agrees: true, questions: [] as string[] };
+  page.on('dialog', (dialog) => {
+    user.questions.push(dialog.message());
+    void (user.agrees ? dialog.accept() : dialog.dismiss());
+  });
   onTestFinished(async () => {
     await page.close();
     expect(errors).toEqual([]);
@@ -42,18 +56,24 @@ async function open(
     await page.routeWebSocket(`ws://${node.address}/live`, (socket) => {
       const server = socket.connectToServer();
       server.onMessage((text) => {
-        const frame = JSON.parse(String(text)) as object;
-        const lacking = { canBrowse: undefined, keepsErrors: undefined, procedures: undefined };
-        socket.send(JSON.stringify({ ...frame, ...lacking }));
+        const frame: unknown = JSON.parse(String(text), (name, value: unknown) =>
+          lacks.includes(name) ? undefined : value,
+        );
+        socket.send(JSON.stringify(frame));
       });
-      socket.onMessage((text) => (text.includes('"list"') ? server.send(text) : socket.close()));
+      socket.onMessage((text) => (knows.test(String(text)) ? server.send(text) : socket.close()));
     });
   }
   await page.goto(`http://${address}/dashboard/?view=${view}`);
   return {
     page,
+    user,
     press: (name: string | RegExp) => page.getByRole('button', { name, exact: true }).click(),
-    keys: () => page.locator('.app tbody th').allInnerTexts(),
+    keys: () =>
+      page
+        .locator('.app tbody th')
+        .allTextContents()
+        .then((keys) => keys.map((key) => key.trim())),
   };
 }
 
@@ -71,7 +91,6 @@ it('pages and searches a table, and shows markup as text', async () => {
   await node.command.put(tickets(60, (at) => ({ points: at, tags: ['bug'], due: new Date(at) })));
   await node.command.put({ [markup]: ticket({ title: markup, points: 99 }) });
   const { page, press, keys } = await open(node, '');
-  await press('Tables');
   await page.getByText('50 of 61').waitFor();
   await press('Next');
   await expect.poll(keys).toHaveLength(11);
@@ -264,12 +283,130 @@ it('shows secret tables and the timers as locked to a role below admin', async (
   onTestFinished(() => page.close());
   const button = (name: string) => page.getByRole('button', { name, exact: true });
   await page.goto(link);
-  await button('Tables').click();
   await button('New record').waitFor();
+  expect(await button('Hold').count()).toBe(0);
   await button('apiKeys locked').click();
   await page.getByText('The table apiKeys is secret.').waitFor();
   expect(await button('New record').count()).toBe(0);
   await expectReadable(page);
   await button('Timers').click();
   await page.getByText('Timers may have values of the secret tables.').waitFor();
+});
+
+/** The cells that are outside the visible part of their table, or of the window. */
+const cellsOffScreen = `[...document.querySelectorAll('.sheet :is(th, td)')].filter((cell) => {
+  const { left, right } = cell.getBoundingClientRect();
+  const sheet = cell.closest('.sheet').getBoundingClientRect();
+  return left < sheet.left - 1 || right > Math.min(sheet.right, innerWidth) + 1;
+}).map((cell) => cell.textContent)`;
+
+it('opens on the data and the work, with all fields and inputs within 1,200 pixels', async () => {
+  const { node } = await startWallet(60);
+  const { page, press } = await open(node, '');
+  await page.setViewportSize({ width: 1200, height: 800 });
+  await page.getByRole('columnheader', { name: 'isVerified' }).waitFor();
+  await page.getByRole('button', { name: 'refund 60' }).waitFor();
+  expect(await page.evaluate(cellsOffScreen)).toEqual([]);
+  const key = page.getByRole('button', { name: customerKey(7), exact: true });
+  const [end, cell] = [await key.locator('span').last().boundingBox(), await key.boundingBox()];
+  expect(cell?.width).toBeLessThan(300);
+  expect(end?.x).toBeLessThan((cell?.x ?? 0) + (cell?.width ?? 0));
+
+  await press('Timers 1 failed');
+  await page.getByRole('cell', { name: 'the card was declined' }).waitFor();
+  const input = page.getByRole('cell', { name: '{cents: 0, iban: "DE89370400440532013000"}' });
+  for (const [width, maxHeight] of [
+    [1200, 60],
+    [360, 150],
+  ] as const) {
+    await page.setViewportSize({ width, height: 800 });
+    expect(await page.evaluate(cellsOffScreen)).toEqual([]);
+    const isCut = ({ scrollWidth, clientWidth }: Record<'scrollWidth' | 'clientWidth', number>) =>
+      scrollWidth > clientWidth;
+    expect(await input.evaluate(isCut)).toBe(false);
+    expect((await input.locator('..').boundingBox())?.height).toBeLessThan(maxHeight);
+  }
+  await expectReadable(page);
+});
+
+it('holds with one click, cancels all of one name in batches, and resumes', async () => {
+  const { node, greet } = await startWallet(1200);
+  const { page, press, user } = await open(node, 'cluster');
+  const banner = page.getByRole('group', { name: 'Hold' });
+  const work = () => page.getByLabel('Pending work').getByRole('button').allInnerTexts();
+  await press('Hold');
+  await banner.getByText('On hold.').waitFor();
+  expect(user.questions).toEqual([]);
+  await node.command.welcome();
+  await press('Tables');
+  await press('greet 1');
+  await page.getByRole('cell', { name: 'due, on hold' }).waitFor();
+  await press('refund 1,200');
+  await expectReadable(page);
+
+  user.agrees = false;
+  await press('Cancel all 1,200');
+  await press('Resume');
+  expect(user.questions).toEqual([
+    expect.stringMatching(/all 1,200 .* named refund/),
+    expect.stringMatching('Resume'),
+  ]);
+  user.agrees = true;
+  await press('Cancel all 1,200');
+  await page.getByText('Cancelled 1,200 of refund.').waitFor();
+  await expect.poll(work).toEqual(['charge\n1', 'greet\n1']);
+  expect(greet).not.toHaveBeenCalled();
+
+  await press('Resume');
+  await banner.waitFor({ state: 'hidden' });
+  await expect.poll(work).toEqual(['charge\n1']);
+  expect(greet).toHaveBeenCalledOnce();
+});
+
+it('shows the progress of a cancellation, and how far it came if it is cut off', async () => {
+  const { node } = await startWallet(1200);
+  const { page, press } = await open(node, 'timers');
+  let cut = (): Promise<void> => Promise.resolve();
+  await page.routeWebSocket(/live/, (socket) => {
+    const server = socket.connectToServer();
+    socket.onMessage((text) => {
+      if (/"cancelAll".*"after"/.test(String(text))) cut = () => socket.close();
+      else server.send(text);
+    });
+  });
+  await page.reload();
+  await press('refund 1,200');
+  await press('Cancel all 1,200');
+  await page.getByText('Cancelling refund: 500 of 1,200.').waitFor();
+  await cut();
+  await page.getByText('Cancelling refund stopped after 500 of 1,200.').waitFor();
+  await page.getByRole('button', { name: 'Cancel all 700', disabled: false }).waitFor();
+});
+
+it('shows the hold of a node without a brake, and refuses Hold and Resume there', async () => {
+  const { node } = await startWallet(1);
+  const older = await open(node, 'tables', [node], withoutBrake);
+  await older.press('Hold');
+  await older.page.getByText("Can't hold: a runs an older rxraft: upgrade all nodes").waitFor();
+  await (await open(node, 'tables')).press('Hold');
+  await older.press('Resume');
+  await older.page.getByText("Can't resume: a runs an older rxraft: run rxraft resume").waitFor();
+  await expect.poll(older.keys).toEqual([customerKey(0)]);
+});
+
+it('shows the hold and the work to a writer, without their buttons', async () => {
+  const certs = newFolder();
+  const [node] = await startDesks(['a'], { certs, client: ['editor=write'] });
+  await node.command.remind();
+  const run = (command: string, client: string) =>
+    new Run([command, '--nodes', node.address, '--certs', client], { folder: certs }).ended;
+  await run('hold', 'operator');
+  const [link = ''] = (await run('login', 'editor')).stdout.toString().split('\n');
+  const page = await browser.newPage({ ignoreHTTPSErrors: true });
+  onTestFinished(() => page.close());
+  await page.goto(link);
+  await page.getByText('On hold.', { exact: true }).waitFor();
+  await page.getByRole('button', { name: 'mail 2' }).click();
+  await page.getByRole('button', { name: 'mail/later' }).waitFor();
+  expect(await page.getByRole('button', { name: /Hold|Resume|Cancel all/ }).count()).toBe(0);
 });

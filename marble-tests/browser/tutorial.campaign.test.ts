@@ -127,6 +127,5 @@ it('leads to a live page with a login, a test, and three nodes', { timeout: 600_
   await ann.getByText('Remove').last().click();
   await notesOf(bob).not.toContain('milk');
   await ann.goto(dashboardUrl);
-  await ann.getByText('Tables', { exact: true }).click();
   await ann.getByText('tea', { exact: true }).waitFor();
 });

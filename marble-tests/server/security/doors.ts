@@ -94,6 +94,12 @@ function browse(table: string, index = ''): Ask {
   return page('browse', { table, index, values: [], isReversed: false, after: null });
 }
 
+/** Gets through if the list of tables comes with the pending work by name. */
+const countsWork: Ask = async (client, at) => {
+  const seen = await browse('')(client, at);
+  return { ...seen, isAccepted: seen.text.includes('"work":') };
+};
+
 function rpc(request: NodeRequest): Ask {
   return (client) => client.rpc(request);
 }
@@ -263,6 +269,7 @@ export const doors: readonly Row[] = [
   ['dashboard browse', 'sees', reads, browse('TABLE')],
   ['dashboard browse, index', 'sees', reads, browse('TABLE', 'byText')],
   ['dashboard browse, timers', 'sees', readsTimers, browse('$timers')],
+  ['dashboard browse, work', 'accepted', readsTimers, countsWork],
   ['dashboard open', 'sees', reads, page('open', record)],
   ['dashboard errors', 'sees', readsAll, page('errors', failing)],
   ['dashboard errors, as a node', 'accepted', closed, page('errors', { ...failing, client: node })],
@@ -271,6 +278,10 @@ export const doors: readonly Row[] = [
   ['dashboard retry', 'changes', writesTimers, page('retry', { key: timer.key })],
   ['dashboard cancel', 'changes', writesTimers, page('cancel', { key: timer.key })],
   ['dashboard skip', 'accepted', writesTimers, skipping(page('skip', { key: timer.key }))],
+  ['dashboard cancelAll', 'accepted', administers, page('cancelAll', { name: 'change' })],
+  // The second row ends the hold of the first.
+  ['dashboard hold', 'accepted', administers, page('hold', {})],
+  ['dashboard resume', 'accepted', administers, page('resume', {})],
 
   ['rpc status', 'accepted', always(operators), rpc({ type: 'status' })],
   ['rpc readIndex', 'accepted', always(operators), rpc({ type: 'readIndex' })],
