@@ -33,7 +33,7 @@ export async function startWallet(customers: number) {
       schedule({ key, afterMs: 3_600_000 }, 'refund', { cents, iban });
       if (cents === 0) schedule({ key }, 'charge');
     }),
-    welcome: command.internal(({ schedule }) => void schedule({ key: 'ann' }, 'greet')),
+    welcome: command.internal(({ schedule }) => schedule({ key: 'ann' }, 'greet')),
     refund: task(z.unknown(), () => Promise.resolve()),
     charge: task(() => Promise.reject(new Refused('declined', 'the card was declined'))),
     greet: task(() => greet()),

@@ -11,7 +11,7 @@ import type { Role } from '../../../lib/action.js';
 import type { ClusterConfig } from '../../../lib/cluster-config.js';
 import type { LogIndex, NodeId, Term } from '../../../lib/position.js';
 import type { Health } from '../../replica/health.js';
-import type { TriggerStatus } from '../../replica/node-status.js';
+import type { PendingWork, TriggerStatus } from '../../replica/node-status.js';
 import type { ErrorText, ProcedureFigures } from '../../replica/procedure-figures.js';
 import type { MessageKind } from '../../views/message-kinds.js';
 import type { Progress } from '../../../lib/node.js';
@@ -150,12 +150,6 @@ export interface Cancelled {
   readonly next?: string | undefined;
 }
 
-/** The pending and failed timers, tasks and scheduled crons of one name. */
-export interface Work {
-  readonly name: string;
-  readonly count: number;
-}
-
 /** One page of a table of an app. */
 export interface Sheet {
   /** Those that the client may read, with the timers. */
@@ -163,7 +157,7 @@ export interface Sheet {
   /** The timers in each queue. Null: the client may not read all of them. */
   readonly queues: Readonly<Record<string, number>> | null;
   /** Absent if the client may not read all timers, or the node is older. */
-  readonly work?: readonly Work[];
+  readonly work?: readonly PendingWork[];
   readonly canWrite: boolean;
   /** The client may hold, resume and cancel by name. An older node does not say. */
   readonly isAdmin?: boolean;

@@ -6,10 +6,11 @@ import { valueOf } from '../../../store/index.js';
 import type { AppState } from '../../data/app-state.js';
 import { decodeRecord } from '../../data/app-state.js';
 import type { TableLayout } from '../../data/layout.js';
-import { ownKeys, timersTable } from '../../data/layout.js';
+import { timersTable } from '../../data/layout.js';
 import type { Fields } from '../../data/rows.js';
 import { fieldOf, hasFields } from '../../data/rows.js';
 import { rowOf } from '../../data/selection.js';
+import { isHeld } from '../../data/work.js';
 import type { Timer } from '../../leader/context.js';
 import { timerTimes } from '../../wire/time-limits.js';
 
@@ -44,19 +45,19 @@ export function recordCells(table: TableLayout, entries: readonly Entry[]): Cell
 
 export function timerCells(entries: readonly Entry[], state: AppState): Cells {
   const now = state.now();
-  const isHeld = state.store.keys.get(ownKeys.hold) !== null;
+  const isOnHold = isHeld(state);
   const rows = entries.map(([key, stored]): SheetRow => {
     const timer = decodeRecord(stored) as Timer;
     const { queue, at, attempts, error, input, cron, claim } = timer;
-    const isRunning = !isHeld && claim?.until === at && at > now;
+    const isRunning = !isOnHold && claim?.until === at && at > now;
     const time = isRunning
       ? undefined
       : new Date(queue === 'failed' ? at - timerTimes.keepFailedMs : at);
     const activity = isRunning ? 'running' : stateOf(timer);
-    const label = isHeld && queue !== 'failed' && at <= now ? dueOnHold(timer) : activity;
+    const label = isOnHold && queue !== 'failed' && at <= now ? dueOnHold(timer) : activity;
     const actions: ('retry' | 'cancel' | 'skip')[] = cron?.isDeclared ? [] : ['cancel'];
-    if (error !== undefined && !cron && !isRunning && !isHeld) actions.unshift('retry');
-    if (isHeld && cron && cron.next <= now) actions.unshift('skip');
+    if (error !== undefined && !cron && !isRunning && !isOnHold) actions.unshift('retry');
+    if (isOnHold && cron && cron.next <= now) actions.unshift('skip');
     return { key, cells: [label, time, attempts, error, input].map(cellOf), actions };
   });
   return { columns: ['state', 'due or failed at', 'attempts', 'error', 'input'], rows };

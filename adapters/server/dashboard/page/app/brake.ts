@@ -2,7 +2,7 @@
 import type { TemplateResult } from 'lit/html.js';
 import { html, nothing } from 'lit/html.js';
 import { firstValueFrom } from 'rxjs';
-import type { Work } from '../../protocol.js';
+import type { PendingWork } from '../../../../replica/node-status.js';
 import type { Model } from '../model.js';
 import type { Requests } from '../requests.js';
 import type { Pager } from './pager.js';
@@ -52,7 +52,7 @@ export class Brake {
     return html`${this.model.isHeld ? banner : nothing} ${messages}`;
   }
 
-  cancelButton(work: Work): TemplateResult | null {
+  cancelButton(work: PendingWork): TemplateResult | null {
     if (!this.isAllowed) return null;
     return html`<button
       class="last alarm"
@@ -83,7 +83,7 @@ export class Brake {
   }
 
   /** Sends one batch at a time, so that other commands get their turn. */
-  private async cancelAll({ name, count }: Work): Promise<void> {
+  private async cancelAll({ name, count }: PendingWork): Promise<void> {
     const total = countText(count);
     const question = `Cancel all ${total} pending or failed timers and tasks named ${name}?`;
     if (this.isCancelling || !confirm(`${question} They will not run again.`)) return;

@@ -1,7 +1,8 @@
 /** Keeps the search and the place in one table, and asks for that page every second. */
 import type { Observable } from 'rxjs';
 import { BehaviorSubject, exhaustMap, filter, switchMap, tap, timer } from 'rxjs';
-import type { Cursor, Sheet, Work } from '../../protocol.js';
+import type { PendingWork } from '../../../../replica/node-status.js';
+import type { Cursor, Sheet } from '../../protocol.js';
 import { timersName } from '../../protocol.js';
 import type { BrowseRequest } from '../../requests.js';
 import type { Model } from '../model.js';
@@ -57,7 +58,7 @@ export class Pager {
   }
 
   /** The name whose timers are shown, all of them and no others. */
-  get shownWork(): Work | undefined {
+  get shownWork(): PendingWork | undefined {
     const { table, index, values } = this.search;
     if (table !== timersName || index !== '') return undefined;
     return this.sheet?.work?.find(({ name }) => values[0] === `${name}/`);
