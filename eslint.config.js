@@ -280,6 +280,11 @@ export default defineConfig(
       '@typescript-eslint/no-unused-vars': ['error', { varsIgnorePattern: '^_' }],
     },
   },
+  {
+    // No schema describes the old shape of a record, and an annotation is optional.
+    files: ['adapters/app/model/migration.ts'],
+    rules: { '@typescript-eslint/no-explicit-any': 'off' },
+  },
   { files: operatorFiles, rules: { 'no-restricted-imports': importsOfLib('^(?!rxjs$)[^.]') } },
   {
     files: ['**/*.config.{js,ts}', 'examples/board/app/*.{ts,tsx}'],

@@ -197,7 +197,8 @@ export function formatReport(
     : verdict.startsWith('No ') || isUnsafe(verdict)
       ? paint.red
       : paint.bold;
-  return `${color(wrapped(stripControlChars(verdict), width))}\n\n${fitting}\n${below}${workTable(work)}`;
+  const headline = color(wrapped(stripControlChars(verdict), width));
+  return `${headline}\n\n${fitting}\n${below}${workTable(work)}`;
 }
 
 function workTable(work: readonly PendingWork[]): string {

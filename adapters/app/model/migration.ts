@@ -46,7 +46,6 @@ const rulesKey = Symbol.for('rxraft.migration');
  *       }),
  *     } })
  */
-// eslint-disable-next-line @typescript-eslint/no-explicit-any -- no schema has the old shape
 export function migration<Old = any, New = unknown>(
   change: (old: Old, key: string) => New,
   options: MigrationOptions = {},
