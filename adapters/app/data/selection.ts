@@ -13,6 +13,9 @@ import {
 } from '../../store/index.js';
 import { firstIssues, synchronous } from '../model/schema.js';
 import type { Bounds, Selection } from '../model/table.js';
+import type { TriggerState } from '../model/trigger-state.js';
+import { readTrigger } from '../model/trigger-state.js';
+import type { Trigger } from '../model/trigger.js';
 import type { Page, PageRequest } from '../wire/page.js';
 import { entriesOf } from './entries.js';
 import type { IndexLayout, TableLayout } from './layout.js';
@@ -152,6 +155,11 @@ export class Selected implements Selection<unknown, unknown> {
   count(): number {
     if (this.#openList() !== undefined) return this.#found().length;
     return Math.min(this.#source.reader.count(this.#range()), this.#window.limit);
+  }
+
+  [readTrigger](trigger: Trigger | string): TriggerState {
+    const { reader } = this.#source;
+    return reader.state.triggers.stateIn(reader, trigger);
   }
 
   #with(changed: Partial<Window>): Selected {

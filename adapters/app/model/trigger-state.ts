@@ -8,16 +8,24 @@ export interface TriggerState {
   readonly hasMissed: boolean;
 }
 
-/** The key of a hidden function in each `db`. */
+/** A method of each table and selection. The `db` itself has only tables, as has its spread. */
 export const readTrigger: unique symbol = Symbol.for('rxraft.readTrigger');
 
 /**
- * A query that calls it runs again when the answer changes. Throws a TypeError.
+ * A query that calls it runs again when the answer changes. It also takes a spread of `db` that
+ * still has one of its tables, or a selection of one. Throws a TypeError.
  *
  *     query(({ db }) => (triggerState(db, 'revenue').isComplete ? db.totals.entries() : null))
  */
 export function triggerState(db: object, trigger: Trigger | string): TriggerState {
-  const read: unknown = Reflect.get(Object(db) as object, readTrigger);
-  if (typeof read === 'function') return (read as (trigger: unknown) => TriggerState)(trigger);
-  throw new TypeError('triggerState takes the db of a query or command, and then a trigger');
+  for (const name in db) {
+    const table = Object(Reflect.get(db, name)) as {
+      [readTrigger]?: (of: unknown) => TriggerState;
+    };
+    if (table[readTrigger]) return table[readTrigger](trigger);
+  }
+  throw new TypeError(
+    'triggerState takes the db of a query or command, and then a trigger. If a guard replaces ' +
+      'all tables with objects of its own, call triggerState in that guard',
+  );
 }

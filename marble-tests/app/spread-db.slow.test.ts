@@ -1,0 +1,61 @@
+/** Each function that takes a `db` also takes the copy that a guard makes with a spread. */
+import { firstValueFrom } from 'rxjs';
+import { expect, it, onTestFinished } from 'vitest';
+import { z } from 'zod';
+import { defineLogin } from '../../adapters/app/auth/index.js';
+import type { ContextOf } from '../../adapters/app/index.js';
+import { defineApp, table, triggerState } from '../../adapters/app/index.js';
+import { AppCluster } from '../../adapters/testing/index.js';
+
+const { app, command, query, trigger } = defineApp({
+  user: z.string(),
+  tables: { orders: table(z.int()), seen: table(z.unknown()) },
+});
+const login = defineLogin({});
+
+const readAll = (db: object) => [
+  triggerState(db, 'note').isComplete,
+  login.tables(db).user.byEmail('ann@example.com').count(),
+  login.userById(db, 'ann')?.name,
+  login.userByEmail(db, 'ann@example.com')?.id,
+];
+
+it('reads through a spread in guards, queries, commands, triggers and node.read', async () => {
+  const narrowed = ({ db }: Pick<ContextOf<typeof query>, 'db'>) => ({
+    db: { ...db, orders: db.orders.range({ prefix: 'ann/' }), seen: null },
+  });
+  const program = app({
+    note: trigger('orders', ({ db }) => db.seen.set('all', readAll({ ...db }))),
+    order: command(({ db }) => db.orders.set('ann/1', 5)),
+    ofCommand: command.use(narrowed)(({ db }) => readAll(db)),
+    ofQuery: query.use(narrowed)(({ db }) => readAll(db)),
+    ofShared: query
+      .use(({ db }) => ({ text: JSON.stringify(readAll({ ...db })) }))
+      .shared(({ text }) => JSON.parse(text) as unknown),
+  });
+  const cluster = new AppCluster(login.addTo(program), { timeoutMs: 20_000 });
+  onTestFinished(() => cluster.stop());
+  const [node, page] = [cluster.node('a'), cluster.connect('ann')];
+  await login.addUser(node, { id: 'ann', name: 'Ann', email: 'ann@example.com' });
+  await page.command.order();
+  const results = await Promise.all([
+    node.read((db) => db.seen.get('all')),
+    node.read((db) => readAll({ ...db })),
+    page.command.ofCommand(),
+    firstValueFrom(page.query.ofQuery()),
+    firstValueFrom(page.query.ofShared()),
+  ]);
+  expect(results).toEqual(Array(5).fill([true, 1, 'Ann', 'ann']));
+});
+
+it('finds the state of a trigger through a selection, and adds no key to a db', async () => {
+  const program = app({ note: trigger('orders', () => undefined) });
+  const cluster = new AppCluster(program, { timeoutMs: 20_000 });
+  onTestFinished(() => cluster.stop());
+  const { read } = cluster.node('a');
+  expect(await read((db) => Reflect.ownKeys(db))).toEqual(['orders', 'seen']);
+  expect(
+    await read((db) => triggerState({ ...db, orders: null, seen: db.seen.reverse() }, 'note')),
+  ).toMatchObject({ hasMissed: false });
+  await expect(read((db) => triggerState({ db }, 'note'))).rejects.toThrow('takes the db');
+});
