@@ -72,8 +72,11 @@ const libraryMark = Symbol('ofLibrary');
  */
 export const ofLibrary: object = { [libraryMark]: true };
 
-/** Runs in the transaction that deletes a record. Each run of a command has one `db`. */
-export type DeleteHook = (reader: Reader, db: object, key: string) => void;
+/**
+ * Runs in the transaction that deletes a record. Each run of a command has one `db`.
+ * False: the record stays for now, and the hook has set a timer that deletes it.
+ */
+export type DeleteHook = (reader: Reader, db: object, key: string) => boolean;
 
 export interface TableLayout {
   readonly name: string;

@@ -130,6 +130,10 @@ export class Draft extends Reader {
     }
   }
 
+  get isInTrigger(): boolean {
+    return this.triggers?.isFiring ?? false;
+  }
+
   /** Call it within `run`. */
   triggerQueue(): TriggerQueue {
     this.hasRunTriggers = true;

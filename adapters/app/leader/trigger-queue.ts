@@ -55,6 +55,11 @@ export class TriggerQueue {
     private readonly reporting: TriggerReporting,
   ) {}
 
+  /** A trigger runs, so the triggers of a write would run only after it has returned. */
+  get isFiring(): boolean {
+    return this.depth > 0;
+  }
+
   /** `store` writes the value, or deletes the record. If a trigger throws, nothing is written. */
   write(table: TableLayout, id: Key, value: Uint8Array | null, store: () => void): void {
     const { draft } = this;
