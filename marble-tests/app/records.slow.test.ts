@@ -333,6 +333,58 @@ describe('patch', () => {
     expect(found).toEqual({ n: 10, m: 2 });
   });
 
+  describe('with a union', () => {
+    const [Token, Empty] = [z.object({ token: z.string() }), z.object({})];
+    const docOf = (shared: z.ZodRawShape, hidden: z.ZodRawShape) =>
+      z.discriminatedUnion('access', [
+        z.object({ access: z.literal('link'), ...shared }),
+        z.object({ access: z.literal('private'), ...hidden }),
+      ]);
+    const ofValibot = v.variant('access', [
+      v.object({ access: v.literal('link'), token: v.string() }),
+      v.object({ access: v.literal('private') }),
+    ]);
+    const [old, kept] = [{ token: 't', note: 'unknown' }, { note: 'unknown' }];
+
+    it.each<[string, Schema, object, object]>([
+      ['in the record', docOf(Token.shape, {}), old, kept],
+      ['in a record of valibot', ofValibot, old, kept],
+      ['in an object', docOf({ to: Token }, { to: Empty }), { to: old }, { to: kept }],
+      [
+        'in a list',
+        docOf({ to: z.array(Token) }, { to: z.array(Empty) }),
+        { to: [old, old] },
+        { to: [kept, kept] },
+      ],
+    ])('drops a field of the old option %s, and no unknown one', async (_, schema, from, to) => {
+      const found = await after(schema, { ...from, access: 'link' }, (rows) =>
+        rows.patch('k', { access: 'private' }),
+      );
+      expect(found).toEqual({ ...to, access: 'private' });
+    });
+
+    it('drops a field of the old option of a nested union', async () => {
+      const doc = { ...old, access: 'link' };
+      const found = await after(z.object({ doc: docOf(Token.shape, {}) }), { doc }, (rows) =>
+        rows.patch('k', { doc: { ...doc, access: 'private' } }),
+      );
+      expect(found).toEqual({ doc: { ...kept, access: 'private' } });
+    });
+
+    it.each<[string, (items: object[]) => object[]]>([
+      ['moves', (items) => items.reverse()],
+      ['filters', (items) => items.slice(1)],
+    ])('keeps the fields of the items of a list that the new option %s', async (_, change) => {
+      const List = z.array(Token.partial());
+      const to = [{ token: 't' }, {}];
+      const schema = docOf({ to: List }, { to: List.transform(change) });
+      const found = await after(schema, { access: 'link', to }, (rows) =>
+        rows.patch('k', { access: 'private' }),
+      );
+      expect(found).toEqual({ access: 'private', to });
+    });
+  });
+
   it.each<[string, object, object, string]>([
     ['the removal of a required field', { n: 2, m: 2 }, { n: undefined }, 'is invalid: n:'],
     ['a field that the schema strips', { n: 2, m: 2 }, { junk: 1 }, 'drop the field junk'],

@@ -5,7 +5,6 @@ import { AppError, codes, WriteRefused } from '../wire/errors.js';
 import type { Schema } from '../model/schema.js';
 import { parse } from '../model/schema.js';
 import type { TableWriter } from '../model/table.js';
-import { readTrigger } from '../model/trigger-state.js';
 import { plainValues } from '../model/users.js';
 import type { IndexChange } from './entries.js';
 import { collisionsOf, indexChanges, listWeightOf, requireShortLists } from './entries.js';
@@ -15,7 +14,7 @@ import type { Reader } from './reader.js';
 import { copyOf, fieldOf, hasFields, withDefaults } from './rows.js';
 import type { Source } from './selection.js';
 import { readRow, requireUsable, rowOf, Selected, withValues } from './selection.js';
-import { InvalidRecord, UnknownFields } from './unknown-fields.js';
+import { InvalidRecord, UnknownFields, withoutDropped } from './unknown-fields.js';
 
 const maxKeyBytes = 2048;
 /** A `set` after a `get` of such a record does not find and decode it again. */
@@ -41,10 +40,7 @@ export function databaseOf(reader: Reader): object {
   };
   const db: Record<string, unknown> = { ...unopenedTables.get(tables) };
   const proxy: object = new Proxy(db, {
-    get: (_, name) =>
-      name === readTrigger
-        ? (trigger: string) => reader.state.triggers.stateIn(reader, trigger)
-        : open(db, name as string),
+    get: (_, name: string) => open(db, name),
     getOwnPropertyDescriptor: (_, name: string) => {
       open(db, name);
       return Reflect.getOwnPropertyDescriptor(db, name);
@@ -101,6 +97,11 @@ export class Table extends Selected implements TableWriter<unknown> {
     return stored === null ? row : (plainValues.decode(valueOf(stored)) as Row);
   }
 
+  /** Takes a table of a `db`. */
+  static readerOf(table: object): Reader {
+    return (table as Table).#reader;
+  }
+
   get(key: string): unknown {
     const id = this.#open(key);
     const record = this.#reader.get(this.#layout.prefix + id);
@@ -143,7 +144,8 @@ export class Table extends Selected implements TableWriter<unknown> {
     // The schema gets copies, because it may change its input in place.
     const fields = this.#unknownFieldsFor(table.schema, copyOf(before));
     const whole = withFields(copyOf(before) as object, Object.entries(given));
-    const output = fields.restore(given, fields.parse(whole));
+    const parsed = fields.parse(whole);
+    const output = fields.restore(given, parsed);
     // Take only the changed fields: the schema has transformed the others a second time.
     const changed = Object.entries(given).map(([field, value]): [string, unknown] => {
       const isDropped = value !== undefined && !Object.hasOwn(output ?? {}, field);
@@ -154,7 +156,8 @@ export class Table extends Selected implements TableWriter<unknown> {
     const added = Object.entries(hasFields(output) ? output : {}).filter(
       ([field]) => fieldOf(before, field) === undefined,
     );
-    this.#store(id, before, withFields(record, [...added, ...changed]));
+    const kept = withoutDropped(table.schema, record, before, parsed);
+    this.#store(id, before, withFields(kept, [...added, ...changed]));
   }
 
   delete(key: string): boolean {
@@ -163,7 +166,7 @@ export class Table extends Selected implements TableWriter<unknown> {
     if (reader.get(table.prefix + id) === null) return false;
     // A trigger may throw after the hook has deleted other records.
     reader.atomically(() => {
-      table.beforeDelete?.(reader, this.#db ?? databaseOf(reader), key);
+      if (table.beforeDelete?.(reader, this.#db ?? databaseOf(reader), key) === false) return;
       this.#write(id, table.indexes.length > 0 ? this.#storedRow(id) : undefined, undefined, null);
     });
     return true;

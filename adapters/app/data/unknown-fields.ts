@@ -164,6 +164,63 @@ export class UnknownFields {
   }
 }
 
+/**
+ * For a patch: the stored record without the fields that the schema has kept in `before`, and has
+ * dropped in its `output` for the patched record. An unknown field is in neither, so it stays.
+ *
+ *     stored   { access: 'link', token: 't', note: 'a' }
+ *     before   { access: 'link', token: 't' }              as the schema keeps it
+ *     output   { access: 'private' }
+ *     result   { access: 'link', note: 'a' }
+ */
+export function withoutDropped(
+  schema: Schema,
+  stored: object,
+  before: unknown,
+  output: unknown,
+): object {
+  if (!mayHaveMore(stored, output)) return stored;
+  let known: unknown;
+  try {
+    known = knownPartOf(schema, copyOf(before));
+  } catch {
+    // Any field of an invalid record may be unknown.
+    return stored;
+  }
+  const copy = copyOf(stored) as object;
+  removeLost([copy], [known], [output]);
+  return copy;
+}
+
+/**
+ * Each argument has all values at one path, such as the items of a list. A schema may move those,
+ * so they lose only a field that none of them has left, and nothing if their number has changed.
+ */
+function removeLost(stored: unknown[], before: unknown[], after: unknown[]): void {
+  if (before.length !== after.length) return;
+  if (stored.some(Array.isArray)) return removeLost(stored.flat(), before.flat(), after.flat());
+  if (!after.some(hasFields)) return;
+  const [own, left] = [valuesByField(stored), valuesByField(after)];
+  const lost = new Set<string>();
+  for (const [field, known] of valuesByField(before)) {
+    if (left.has(field)) removeLost(own.get(field) ?? [], known, left.get(field) ?? []);
+    else lost.add(field);
+  }
+  for (const each of stored.filter(hasFields)) {
+    for (const field of Object.keys(each)) if (lost.has(field)) Reflect.deleteProperty(each, field);
+  }
+}
+
+function valuesByField(all: unknown[]): Map<string, unknown[]> {
+  const values = new Map<string, unknown[]>();
+  for (const [field, value] of all.filter(hasFields).flatMap((each) => Object.entries(each))) {
+    if (value === undefined) continue;
+    if (!values.has(field)) values.set(field, []);
+    values.get(field)?.push(value);
+  }
+  return values;
+}
+
 /** Applies the schema to a stored record without its unknown fields. Throws as `parse` does. */
 function knownPartOf(schema: Schema, record: unknown): unknown {
   const declared = withoutUndeclared(schema, record, () => true);

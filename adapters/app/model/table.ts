@@ -148,9 +148,10 @@ type ChangesOf<Row> = unknown extends Row
 /** An alias, which a user's declarations can spell out. An interface would need a public name. */
 type TablePatcher<Row> = {
   /**
-   * Changes these top-level fields, and keeps all others as they are stored. `undefined` removes an
-   * optional field. The schema checks the whole record. Throws a Refused with the code `missing` if
-   * there is no such record, or `duplicate` as `set` does.
+   * Changes these top-level fields, and keeps the others as they are stored. `undefined` removes an
+   * optional field. The schema checks the whole record. A field that it has kept before the patch
+   * and drops after it, as when a union changes its option, is removed. Throws a Refused with the
+   * code `missing` if there is no such record, or `duplicate` as `set` does.
    *
    *     db.seats.patch('A1', { isPaid: true, heldUntil: undefined });
    */
