@@ -1,5 +1,6 @@
 /** Finds the session of a page, and tells the run of `authenticate` how long it holds. */
 import type { IncomingMessage } from 'node:http';
+import type { AuthContext } from 'better-auth';
 import { isAPIError } from 'better-auth/api';
 import { fromNodeHeaders } from 'better-auth/node';
 import { ConfigError } from '../../../lib/config.js';
@@ -25,9 +26,16 @@ export interface CustomSessionSource<Found> {
 /** A plugin may leave out any of these. */
 export interface FoundSession {
   readonly user?: unknown;
-  readonly session?: { readonly expiresAt?: Date | string };
+  readonly session?: { readonly id?: unknown; readonly expiresAt?: Date | string };
   readonly needsRefresh?: boolean;
 }
+
+/** The models of which each run follows a read. */
+const followed = new WeakMap<LoginRun, Set<string>>();
+
+const ifNotFollowed =
+  "rxraft can't follow how getSession reads this session, so a page would miss a logout: " +
+  'install better-auth 1.7.30, and let no hook or plugin answer getSession from a cache';
 
 /** Rejects if the session can't be read, so that the page tries again. */
 export async function findUser(
@@ -56,6 +64,9 @@ async function findSession(
   try {
     let found = await ask();
     if (found?.needsRefresh === true) found = await ask({ method: 'POST' });
+    if (found && (await missesLogout(auth, request, found, followed.get(run)))) {
+      throw new ConfigError('better-auth', ifNotFollowed);
+    }
     const expiresAt = new Date(found?.session?.expiresAt ?? NaN).getTime();
     endAt(run, Math.max(expiresAt, Date.now() + loginTimes.shortestMs));
     return found;
@@ -64,6 +75,27 @@ async function findSession(
   } finally {
     readingSession.delete(run);
   }
+}
+
+/**
+ * Whether Better Auth has found a session of this cluster without a read that the run follows.
+ * A plugin may also make a session that is not stored, as for an API key.
+ */
+async function missesLogout(
+  auth: object,
+  { headers }: IncomingMessage,
+  { session }: FoundSession,
+  models: ReadonlySet<string> = new Set(),
+): Promise<boolean> {
+  if (models.has('session')) return false;
+  const context = await (auth as { $context?: Promise<AuthContext> }).$context;
+  if (context?.adapter?.id !== 'rxraft') return false;
+  if (typeof session?.id === 'string') {
+    const where = [{ field: 'id', value: session.id }];
+    return (await context.adapter.count({ model: 'session', where })) > 0;
+  }
+  // A plugin has left the session out of the result.
+  return models.size === 0 && !!headers.cookie?.includes(context.authCookies.sessionToken.name);
 }
 
 /** Plugins throw for a wrong or revoked key. */
@@ -106,6 +138,7 @@ function observed(perform: Run): Run {
     run.isRenewing ||= operation.model === 'session' && 'expiresAt' in (operation.set ?? {});
     const result = await perform(operation);
     if (operation.type !== 'find' || typeof result === 'number') return result;
+    followed.set(run, (followed.get(run) ?? new Set<string>()).add(operation.model));
     for (const row of result) endAt(run, Number(row['expiresAt']));
     return result;
   };
