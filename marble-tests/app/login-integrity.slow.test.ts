@@ -121,17 +121,18 @@ it.each([
   expect(await a.count({ model: 'pet' })).toBe(1);
 });
 
-it('deletes the rights of a user before the many sessions', async () => {
+it('deletes the rights of a user in the first batch, and the user after the sessions', async () => {
   const { a, cluster } = start(plugin({ right: refersTo('user', 'cascade') }));
   await fill(a, 'user', 1, user);
   await fill(a, 'session', 201, sessionOf('0'));
   await fill(a, 'right', 1, () => ({ owner: '0' }));
-  const changes = ['auth.user', 'auth.right'].map((name) =>
+  const changes = ['auth.user', 'auth.right', 'auth.session'].map((name) =>
     firstValueFrom(cluster.node('a').changes$(name as never)),
   );
   await a.delete(first);
-  const [ofUser, ofRight] = await Promise.all(changes);
-  expect(ofRight?.revision).toBe(ofUser?.revision);
+  const [ofUser, ofRight, ofFirstSession] = await Promise.all(changes);
+  expect(ofRight?.revision).toBe(ofFirstSession?.revision);
+  expect(ofUser?.revision).toBeGreaterThan(ofRight?.revision ?? Infinity);
 });
 
 it('deletes nothing if a command catches the refusal of a cascade', async () => {

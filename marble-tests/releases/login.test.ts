@@ -1,6 +1,6 @@
 /** The internal commands of a login, between this version and the releases. */
 import { betterAuth } from 'better-auth';
-import { afterEach, expect, it, onTestFinished } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
@@ -11,7 +11,7 @@ afterEach(cleanUp);
 
 const baseURL = 'http://127.0.0.1';
 
-/** Resolves with a function that tries a wrong password. Only `a` leads. */
+/** `tryPassword` tries a wrong one. Only `a` leads. */
 async function start(version: Version, id: string, nodes: Record<string, string>) {
   const { defineApp } = await version.import<typeof import('rxraft/app')>('rxraft/app');
   const { startApp } = await version.import<typeof import('rxraft/app/node')>('rxraft/app/node');
@@ -32,18 +32,42 @@ async function start(version: Version, id: string, nodes: Record<string, string>
   const headers = { 'content-type': 'application/json', 'x-forwarded-for': '192.0.2.1' };
   const body = JSON.stringify({ email: 'ann@example.com', password: 'a wrong password' });
   const url = `${baseURL}/api/auth/sign-in/email`;
-  return async () =>
+  const tryPassword = async () =>
     (await auth.handler(new Request(url, { method: 'POST', headers, body }))).status;
+  return { tryPassword, context: auth.$context };
 }
 
-it.each(
+describe.each(
   releasesWithTriggers.flatMap((release) => [
     { leader: release, follower: current },
     { leader: current, follower: release },
   ]),
-)('tries count for all: leader $leader.number, follower $follower.number', async (versions) => {
-  const [a = '', b = ''] = await freeAddresses(2);
-  const atLeader = await start(versions.leader, 'a', { a, b });
-  const atFollower = await start(versions.follower, 'b', { a, b });
-  expect([await atFollower(), await atFollower(), await atLeader()]).toEqual([401, 401, 429]);
+)('leader $leader.number, follower $follower.number', (versions) => {
+  async function startBoth() {
+    const [a = '', b = ''] = await freeAddresses(2);
+    const leader = await start(versions.leader, 'a', { a, b });
+    return { leader, follower: await start(versions.follower, 'b', { a, b }) };
+  }
+
+  it('tries count for all', async () => {
+    const { leader, follower } = await startBoth();
+    const statuses = [];
+    for (const node of [follower, follower, leader]) statuses.push(await node.tryPassword());
+    expect(statuses).toEqual([401, 401, 429]);
+  });
+
+  it('deletes users whose sessions need several batches', async () => {
+    const { adapter, internalAdapter } = await (await startBoth()).follower.context;
+    const add = async (name: string) => {
+      const data = { name, email: `${name}@example.com` };
+      const { id } = await adapter.create<object, { id: string }>({ model: 'user', data });
+      await Promise.all(Array.from({ length: 450 }, () => internalAdapter.createSession(id)));
+      return { model: 'user', where: [{ field: 'id', value: id }] };
+    };
+    const [ann, bob] = [await add('ann'), await add('bob')];
+    await adapter.delete(ann);
+    await adapter.transaction((inner) => inner.delete(bob));
+    await expect.poll(() => adapter.count({ model: 'session' })).toBe(0);
+    expect(await adapter.count({ model: 'user' })).toBe(0);
+  });
 });

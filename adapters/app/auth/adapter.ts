@@ -10,8 +10,9 @@ import type { Fields, Models, Row } from './models.js';
 import { modelsOf, withDefaults } from './models.js';
 import type { Operation } from './operations.js';
 import { operationSchema } from './operations.js';
+import { rejectRequest } from './refusals.js';
 import type { Run, Runner } from './runner.js';
-import { isInRequest } from './scope.js';
+import { currentRequest } from './scope.js';
 
 /** Its fields have the names that the options give them. */
 interface Call extends Omit<Operation, 'type' | 'where'> {
@@ -45,7 +46,9 @@ export function adapterOf(
       config: { ...config, transaction },
       adapter: () => methodsOf(run, models),
     })(options);
-  return create(runner.run, (work) => runner.transaction(async (run) => work(create(run, false))));
+  return create(runner.run, (work) =>
+    runner.transaction(async (run) => work(create(run, false))).catch(rejectRequest),
+  );
 }
 
 function methodsOf(run: Run, models: Models): CustomAdapter {
@@ -98,9 +101,9 @@ async function translate(
     where: where.map(conditionOf),
     set: stored(call.set),
     increment: stored(call.increment),
-    checksReferences: call.set !== undefined && (await isInRequest()),
+    checksReferences: call.set !== undefined && (await currentRequest()) !== undefined,
   });
-  const result = await run(operation as Operation);
+  const result = await run(operation as Operation).catch(rejectRequest);
   const names = select.length > 0 ? select : ['id', ...Object.keys(fields)];
   const returned = (row: Row): Fields =>
     Object.fromEntries(names.map((field) => [aliasOf(field), row[field]]));

@@ -3,20 +3,21 @@ import type { IncomingMessage } from 'node:http';
 import type { Auth, BetterAuthOptions } from 'better-auth';
 import type { DBAdapter } from 'better-auth/adapters';
 import { ConfigError } from '../../../lib/config.js';
-import type { Calls } from '../client/api.js';
 import { targetOf } from '../client/api.js';
 import type { App } from '../model/define.js';
 import { loginScope } from '../live/login-run.js';
 import { adapterOf } from './adapter.js';
 import type { CustomSessionSource, FoundSession, SessionSource } from './authenticate.js';
 import { findUser, withinLogins } from './authenticate.js';
-import { commandsOf, withCascades } from './commands.js';
+import { withCascades } from './cascades.js';
+import { commandsOf } from './commands.js';
 import { cookiePlugin } from './cookies.js';
-import { equal } from './filter.js';
 import { limiterCommands, limiterPlugin, withNode } from './limiter.js';
-import type { Row } from './models.js';
+import type { Models, Row } from './models.js';
 import { byIndex, modelsOf, tableOf, tablesOf } from './models.js';
 import { withOldNames } from './names.js';
+import type { Operation } from './operations.js';
+import { deleteOf } from './operations.js';
 import { failurePlugin } from './plugin.js';
 import type { LoginNode } from './runner.js';
 import { Runner } from './runner.js';
@@ -116,6 +117,10 @@ export function defineLogin<Options extends BetterAuthOptions>(
   };
   const userOf = (row: Row | undefined): LoginUser<Options> | undefined =>
     row && Object.fromEntries(Object.entries(row).filter(isReturned));
+  const write = (node: LoginNode, operation: Operation): Promise<unknown> =>
+    runnerOf(node, models).write(operation);
+  const addRecord = (node: LoginNode, model: string, set: object): Promise<unknown> =>
+    write(node, { type: 'create', model, where: [], set: set as Row });
   return {
     options: {
       ...options,
@@ -136,8 +141,7 @@ export function defineLogin<Options extends BetterAuthOptions>(
       };
     },
     database: (node) => {
-      callsOf(node);
-      const runner = withinLogins(new Runner(node, models));
+      const runner = withinLogins(runnerOf(node, models));
       return (given) => withNode(adapterOf(runner, models, given), node);
     },
     authenticate: authenticate as DefinedLogin<Options>['authenticate'],
@@ -153,8 +157,7 @@ export function defineLogin<Options extends BetterAuthOptions>(
       return addRecord(node, 'user', { ...defaults, ...user, email: user.email.toLowerCase() });
     },
     addRecord,
-    deleteRecord: (node, model, id) =>
-      callsOf(node).command('auth.write', { type: 'delete', model, where: [equal('id', id)] }),
+    deleteRecord: (node, model, id) => write(node, deleteOf([model, id])),
   };
 }
 
@@ -169,10 +172,6 @@ function authenticate(
   return (request) => findUser(auth, request, typeof userOf === 'function' ? userOf : undefined);
 }
 
-function addRecord(node: LoginNode, model: string, set: object): Promise<unknown> {
-  return callsOf(node).command('auth.write', { type: 'create', model, where: [], set });
-}
-
 function joined<Named extends object>(own: Named | undefined, added: Named): Named {
   if (own === undefined) throw new ConfigError('addTo', 'give it what app({ … }) returns');
   const taken = Object.keys(added).find((name) => name in own);
@@ -180,8 +179,7 @@ function joined<Named extends object>(own: Named | undefined, added: Named): Nam
   throw new ConfigError(taken, 'the login needs this name: rename yours, and call addTo only once');
 }
 
-function callsOf(node: LoginNode): Calls {
-  const target = targetOf(node?.command);
-  if (target !== undefined && typeof node.read === 'function') return target.calls;
+function runnerOf(node: LoginNode, models: Models): Runner {
+  if (targetOf(node?.command) && typeof node.read === 'function') return new Runner(node, models);
   throw new ConfigError('node', 'give what startApp returns');
 }

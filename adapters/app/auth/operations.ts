@@ -15,6 +15,8 @@ export interface Operation extends Search {
   readonly increment?: Readonly<Record<string, number>> | undefined;
   /** Set within Better Auth's requests. A script may fill the tables in any order. */
   readonly checksReferences?: boolean | undefined;
+  /** Asks `auth.write` for a `Written`. Nodes of 0.5 neither ask for one nor answer with one. */
+  readonly listsWaiting?: boolean | undefined;
 }
 
 /** A number for `count`, and for a write without a `limit`. Otherwise the records. */
@@ -30,30 +32,47 @@ export const operationSchema: v.GenericSchema<Operation> = v.object({
   set: v.optional(v.record(v.string(), v.unknown())),
   increment: v.optional(v.record(v.string(), v.pipe(v.number(), v.finite()))),
   checksReferences: v.optional(v.boolean()),
+  listsWaiting: v.optional(v.boolean()),
 });
 
+export type RecordId = readonly [model: string, id: string];
+
+export interface Written {
+  readonly encoded: string;
+  /** The deleted records that wait for further batches of their dependents. */
+  readonly waiting: readonly RecordId[];
+}
+
 export interface Writer extends View {
-  /** How many records `applyInBatches` has written. */
+  /** How many records the batch of this command has. */
   batched: number;
   write(model: string, id: string, row: Row | null): void;
   /** Continues the operation in a later command. */
   defer(operation: Operation): void;
+  /** Deletes the record in a later command, because some of its dependents are left. */
+  deleteLater(model: string, id: string): void;
 }
 
 export const batchRecords = 200;
 
-/** Keeps its writes in memory. */
+/** Keeps its writes in memory, and fires no trigger. A deleted record is gone at once. */
 export function pendingWriter(models: Models): Required<Writer> {
   const pending = new Map<string, Map<string, Row | null>>();
+  const write: Writer['write'] = (model, id, row) =>
+    pending.set(model, (pending.get(model) ?? new Map<string, Row | null>()).set(id, row));
   return {
     db: {},
     models,
     pending,
     batched: 0,
-    write: (model, id, row) =>
-      pending.set(model, (pending.get(model) ?? new Map<string, Row | null>()).set(id, row)),
+    write,
     defer: () => undefined,
+    deleteLater: (model, id) => write(model, id, null),
   };
+}
+
+export function deleteOf([model, id]: RecordId): Operation {
+  return { type: 'delete', model, where: [equal('id', id)] };
 }
 
 export function isWrite({ type }: Operation): boolean {
@@ -69,12 +88,20 @@ export function* apply(writer: Writer, operation: Operation): Sliced<Result> {
     return 1;
   }
   const rows: Row[] = [];
-  for (const old of yield* find(writer, operation)) {
+  for (const found of yield* find(writer, operation)) {
+    // A trigger of an earlier record may have changed or deleted this one.
+    const isCurrent = rows.length === 0 || writer.pending !== undefined;
+    const [old] = isCurrent
+      ? [found]
+      : yield* find(writer, { model, where: [equal('id', found.id)] });
+    if (old === undefined) continue;
     const row: Record<string, unknown> & Row = { ...old, ...set };
     for (const [field, step] of Object.entries(increment)) {
       row[field] = Number(withDefaults(writer.models[model], old)[field] ?? 0) + step;
     }
-    yield* type === 'delete' ? remove(writer, model, old) : put(writer, operation, old, row);
+    if (type === 'update') yield* put(writer, operation, old, row);
+    else if (yield* removeDependents(writer, model, old)) writer.write(model, old.id, null);
+    else writer.deleteLater(model, old.id);
     rows.push(row);
   }
   return limit === undefined ? rows.length : rows;
@@ -97,12 +124,29 @@ export const stepSchema: v.GenericSchema<Step> = v.object({
   yields: v.optional(v.boolean()),
 });
 
-/** Throws a Refused with the code `conflict` if a result has changed. */
-export function* replay(writer: Writer, steps: readonly Step[]): Sliced<void> {
-  for (const { operation, digest, isBatched } of steps) {
-    if (isBatched) yield* applyInBatches(writer, operation);
-    else if (digestOf(yield* apply(writer, operation)) !== digest) throw conflictAt(operation);
+/**
+ * Throws a Refused with the code `conflict` if a result has changed. Returns the steps that write.
+ * Each of them, unless it is batched, names one record, so no trigger can change what it selects.
+ */
+export function* replay(writer: Writer, steps: readonly Step[]): Sliced<Step[]> {
+  const writes: Step[] = [];
+  for (const step of steps) {
+    const { operation } = step;
+    if (step.isBatched || operation.type === 'create') writes.push(step);
+    if (step.isBatched) {
+      yield* applyInBatches(writer, operation);
+      continue;
+    }
+    const selects = operation.type === 'update' || operation.type === 'delete';
+    const isCounted = selects && operation.limit === undefined;
+    const result = yield* apply(writer, isCounted ? { ...operation, limit: Infinity } : operation);
+    const rows = selects ? (result as Row[]) : [];
+    if (digestOf(isCounted ? rows.length : result) !== step.digest) throw conflictAt(operation);
+    for (const { id } of rows) {
+      writes.push({ ...step, operation: { ...operation, where: [equal('id', id)], offset: 0 } });
+    }
   }
+  return writes;
 }
 
 /** Its `data` is the subject of the operation. */
@@ -118,21 +162,31 @@ export function subjectOf({ model, where, set, type }: Operation): string {
   return hashOf([model, type === 'create' ? [['id', set?.['id']]] : values]);
 }
 
+/** Writes as many matches as the batch has room for, and defers the others. */
+export function* applyInBatches(writer: Writer, operation: Operation): Sliced<void> {
+  const applyTo = function* ({ id }: Row): Sliced<boolean> {
+    yield* apply(writer, { ...operation, where: [equal('id', id)] });
+    return true;
+  };
+  if (!(yield* fillBatch(writer, operation, applyTo))) writer.defer(operation);
+}
+
 /**
- * Writes as many matches as the command has room for, and returns whether it has deferred others.
- * A written record must no longer match.
+ * Returns whether it has written all matches. A written record must no longer match. It counts only
+ * after its dependents, so that each batch writes something.
  */
-export function* applyInBatches(writer: Writer, operation: Operation): Sliced<boolean> {
+function* fillBatch(
+  writer: Writer,
+  search: Search,
+  write: (row: Row) => Sliced<boolean>,
+): Sliced<boolean> {
   let row: Row | undefined;
   for (;;) {
-    [row] = yield* find(writer, { ...operation, limit: 1, after: row });
-    if (row === undefined) return false;
-    if (writer.batched >= batchRecords) break;
+    [row] = yield* find(writer, { ...search, limit: 1, after: row });
+    if (row === undefined) return true;
+    if (writer.batched >= batchRecords || !(yield* write(row))) return false;
     writer.batched += 1 + (JSON.stringify(row).length >> 10);
-    yield* apply(writer, { ...operation, where: [equal('id', row.id)] });
   }
-  writer.defer(operation);
-  return true;
 }
 
 /** Checks the record itself, because an open transaction does not write to the table. */
@@ -169,12 +223,24 @@ function* put(writer: Writer, operation: Operation, old: Row | null, row: Row): 
   }
 }
 
-/** Plugins rely on `onDelete` to remove their records together with a user. */
-function* remove(writer: Writer, parent: string, row: Row): Sliced<void> {
+/**
+ * Applies `onDelete` to the records that refer to this one, as far as the batch has room. Returns
+ * whether none is left. `above`: the records that are being deleted, to which a reference may lead
+ * back.
+ */
+export function* removeDependents(
+  writer: Writer,
+  parent: string,
+  row: Row,
+  above: readonly RecordId[] = [],
+): Sliced<boolean> {
+  const path: RecordId[] = [...above, [parent, row.id]];
   const cascades: Operation[] = [];
   for (const { model, field, parentField, onDelete } of writer.models[parent]?.children ?? []) {
     if ((row[parentField] ?? null) === null) continue;
-    const search = { model, where: [equal(field, row[parentField])] };
+    const value = path.filter(([each]) => each === model).map(([, id]) => id);
+    const others = { field: 'id', operator: 'not_in', value } as const;
+    const search = { model, where: [equal(field, row[parentField]), others] };
     if (onDelete === 'cascade') cascades.push({ ...search, type: 'delete' });
     else if (onDelete === 'set null') {
       cascades.push({ ...search, type: 'update', set: { [field]: null } });
@@ -185,10 +251,20 @@ function* remove(writer: Writer, parent: string, row: Row): Sliced<void> {
       );
     }
   }
-  writer.write(parent, row.id, null);
-  // Sessions may fill many batches, and give no right without their user. Memberships do.
+  // Sessions may fill many batches, and give no right while their user waits. Memberships do.
   cascades.sort((a, b) => +(a.model === 'session') - +(b.model === 'session'));
-  for (const cascade of cascades) yield* applyInBatches(writer, cascade);
+  for (const cascade of cascades) {
+    const write = function* (child: Row): Sliced<boolean> {
+      const { type, model, set } = cascade;
+      if (type === 'update') yield* put(writer, cascade, child, { ...child, ...set });
+      else if (!(yield* removeDependents(writer, model, child, path))) return false;
+      else if (writer.batched >= batchRecords) return false;
+      else writer.write(model, child.id, null);
+      return true;
+    };
+    if (!(yield* fillBatch(writer, cascade, write))) return false;
+  }
+  return true;
 }
 
 /** Ignores the order of fields, which a schema may change. */

@@ -2,10 +2,15 @@
 import type { BetterAuthPlugin } from 'better-auth';
 import { createAuthMiddleware, isAPIError } from 'better-auth/api';
 import { refusingOnError } from './limiter.js';
+import { refusals } from './refusals.js';
+
+/** A hook can replace the error of a route, but only `onResponse` can replace its status. */
+const statusHeader = 'x-rxraft-status';
 
 /**
  * Better Auth ignores errors while it reads or deletes a session. Without a leader, it would answer
- * 401, or confirm a logout that has not happened.
+ * 401, or confirm a logout that has not happened. Other routes turn the refusal of a trigger into a
+ * 500.
  */
 export function failurePlugin(): BetterAuthPlugin {
   /** By the `findSession` of a request, because other hooks may copy its context. */
@@ -13,7 +18,8 @@ export function failurePlugin(): BetterAuthPlugin {
   const before = createAuthMiddleware(async ({ context }) => {
     const inner = context.internalAdapter;
     const fail = (error: unknown): never => {
-      if (!isAPIError(error)) failures.set(findSession, error);
+      if (!isAPIError(error) || error === refusals.get(findSession))
+        failures.set(findSession, error);
       throw error;
     };
     const findSession: typeof inner.findSession = (...given) =>
@@ -26,9 +32,18 @@ export function failurePlugin(): BetterAuthPlugin {
     };
     context.internalAdapter = { ...inner, findSession, deleteSession };
   });
-  const after = createAuthMiddleware(async ({ context }) => {
+  const after = createAuthMiddleware(async ({ context, setHeader }) => {
     const { internalAdapter, returned, newSession, responseHeaders } = context;
     const key: object = Reflect.get(internalAdapter, 'findSession');
+    const refusal = refusals.get(key);
+    const hasFailed = isAPIError(returned) && returned.statusCode >= 500;
+    if (refusal && (hasFailed || failures.get(key) === refusal)) {
+      // The session is still there, so the browser must keep its cookie.
+      responseHeaders?.delete('set-cookie');
+      if (isAPIError(returned) && returned !== refusal)
+        setHeader(statusHeader, `${refusal.statusCode}`);
+      throw refusal;
+    }
     if (failures.has(key)) throw failures.get(key);
     if (!newSession || !isAPIError(returned) || returned.statusCode < 400) return;
     if (await internalAdapter.findSession(newSession.session.token)) return;
@@ -47,6 +62,13 @@ export function failurePlugin(): BetterAuthPlugin {
       // The options that a plugin returns are only defaults, so they can't replace this one.
       const customStorage = refusingOnError(rateLimit.customStorage, context);
       context.options.rateLimit = { ...rateLimit, customStorage };
+    },
+    onResponse: async (answer) => {
+      const status = Number(answer.headers.get(statusHeader));
+      if (!status) return;
+      const headers = new Headers(answer.headers);
+      headers.delete(statusHeader);
+      return { response: new Response(answer.body, { status, headers }) };
     },
     hooks: { before: [{ matcher, handler: before }], after: [{ matcher, handler: after }] },
   };

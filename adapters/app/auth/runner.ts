@@ -4,15 +4,25 @@ import { setImmediate, setTimeout } from 'node:timers/promises';
 import type { ReadOptions } from '../../replica/index.js';
 import type { Target } from '../client/api.js';
 import { targetOf } from '../client/api.js';
-import { AppError, codes } from '../wire/errors.js';
+import { AppError, codes, Refused } from '../wire/errors.js';
 import { maxWritten } from '../leader/draft.js';
 import { loginTimes } from '../wire/time-limits.js';
 import { plainValues } from '../model/users.js';
+import { isWaiting } from './cascades.js';
 import { equal } from './filter.js';
 import type { Models, Row } from './models.js';
 import { callLogin, turnCall } from './names.js';
-import type { Operation, Result, Step, Writer } from './operations.js';
-import { apply, batchRecords, digestOf, isWrite, pendingWriter, replay } from './operations.js';
+import type { Operation, RecordId, Result, Step, Writer, Written } from './operations.js';
+import {
+  apply,
+  batchRecords,
+  deleteOf,
+  digestOf,
+  isWrite,
+  pendingWriter,
+  replay,
+} from './operations.js';
+import { FinalRefusal, unmarked } from './refusals.js';
 import { followedRead } from './scope.js';
 import type { Sliced } from './search.js';
 import { find, findIds } from './search.js';
@@ -27,7 +37,7 @@ export interface LoginNode {
 export type Run = (operation: Operation) => Promise<Result>;
 
 type Attempt<T> =
-  { readonly value: T; readonly batched: readonly Step[] } | { readonly conflict: AppError };
+  { readonly value: T; readonly begun: readonly Operation[] } | { readonly conflict: AppError };
 
 const maxAttempts = 20;
 
@@ -42,7 +52,7 @@ export class Runner {
   ) {}
 
   readonly run: Run = (operation) => {
-    if (!isWrite(operation)) return this.read((writer) => apply(writer, operation));
+    if (!isWrite(operation)) return this.read((writer) => lookUp(writer, operation));
     if (operation.type === 'create') return this.write(operation);
     return operation.limit === undefined ? this.writeAll(operation) : this.writeOne(operation);
   };
@@ -64,7 +74,7 @@ export class Runner {
         last = await again();
       }
     }
-    for (const { operation } of last.batched) await this.finishDelete(operation);
+    for (const operation of last.begun) await this.finishDelete(operation);
     return last.value;
   }
 
@@ -87,14 +97,15 @@ export class Runner {
     }).finally(() => (isOpen = false));
     const [{ status }] = await Promise.allSettled([working]);
     await queue;
-    let batched: Step[] = [];
+    let begun: Operation[] = [];
     try {
       // A concurrent write may have caused the failure.
       if (status === 'rejected' && steps.length > 0)
         await this.read((fresh) => replay(fresh, steps));
       else if (steps.some(({ operation }) => isWrite(operation)))
-        batched = await this.commit(steps, writer);
+        begun = await this.commit(steps, writer);
     } catch (error) {
+      if (error instanceof FinalRefusal) throw error;
       if (hasCode(error, codes.limit)) {
         const text =
           'a transaction of Better Auth must fit one command: change fewer records in it';
@@ -103,30 +114,40 @@ export class Runner {
       if (hasCode(error, 'conflict', 'duplicate', 'missing')) return { conflict: error };
       throw error;
     }
-    return { value: await working, batched };
+    return { value: await working, begun };
   }
 
   /** Returns the deletes that the commit has only begun, because they do not fit one command. */
-  private async commit(steps: readonly Step[], { pending }: Required<Writer>): Promise<Step[]> {
+  private async commit(
+    steps: readonly Step[],
+    { pending }: Required<Writer>,
+  ): Promise<Operation[]> {
     const marked = steps.map((step, at) => inBatches(this.models, step, steps.slice(at + 1)));
-    const batched = marked.filter(({ isBatched }) => isBatched);
+    const batched = marked.filter(({ isBatched }) => isBatched).map(({ operation }) => operation);
+    const send = async (all: readonly Step[]): Promise<Operation[]> => {
+      const waiting = (await this.call('auth.commit', all)) as RecordId[] | undefined;
+      return waiting?.map(deleteOf) ?? [];
+    };
     const records = [...pending.values()].reduce((sum, { size }) => sum + size, 0);
     if (records <= maxWritten.records) {
       try {
-        await this.call('auth.commit', steps);
-        return [];
+        return await send(steps);
       } catch (error) {
         if (batched.length === 0 || !hasCode(error, codes.limit)) throw error;
       }
     }
-    await this.call('auth.commit', marked);
-    return batched;
+    return [...batched, ...(await send(marked))];
   }
 
   /** The commit has set a timer, which completes the delete even if this node crashes. */
   private async finishDelete(operation: Operation): Promise<void> {
     for (let hasMore: unknown = true; hasMore;) {
-      hasMore = await this.call('auth.cascade', operation);
+      hasMore = await this.call('auth.cascade', operation).catch((error: unknown) => {
+        // A timer runs this command, too, so the leader does not mark its refusals.
+        throw error instanceof Refused
+          ? new FinalRefusal(error.code, error.message, error.data)
+          : error;
+      });
       // An older leader returns nothing.
       hasMore ??= (await this.read((view) => find(view, { ...operation, limit: 1 }))).length > 0;
     }
@@ -137,7 +158,8 @@ export class Runner {
     const writer = pendingWriter(this.models);
     let queue: Promise<unknown> = Promise.resolve();
     return (operation) => {
-      const result = queue.then(() => this.read(() => undoneOnError(writer, operation), writer));
+      const work = isWrite(operation) ? undoneOnError : lookUp;
+      const result = queue.then(() => this.read(() => work(writer, operation), writer));
       queue = result.catch(() => undefined);
       return result;
     };
@@ -174,14 +196,20 @@ export class Runner {
     return written;
   }
 
-  private async write(operation: Operation): Promise<Result> {
-    const encoded = (await this.call('auth.write', operation)) as string;
+  /** Sends its command at once, and resolves when the last batch of a delete is applied. */
+  async write(operation: Operation): Promise<Result> {
+    const input = operation.type === 'delete' ? { ...operation, listsWaiting: true } : operation;
+    const answer = (await this.call('auth.write', input)) as Written | string;
+    const { encoded, waiting } =
+      typeof answer === 'string' ? { encoded: answer, waiting: [] } : answer;
+    for (const record of waiting) await this.finishDelete(deleteOf(record));
     return plainValues.decode(Buffer.from(encoded, 'base64')) as Result;
   }
 
   private call(name: string, input: unknown): Promise<unknown> {
     const { calls } = targetOf(this.node.command) as Target;
-    return this.outside.runInAsyncScope(() => callLogin(calls, name, input));
+    const answer = this.outside.runInAsyncScope(() => callLogin(calls, name, input));
+    return answer.catch((error: unknown) => Promise.reject(unmarked(error) as Error));
   }
 
   private async read<T>(work: (writer: Writer) => Sliced<T>, given?: Writer): Promise<T> {
@@ -204,6 +232,14 @@ export class Runner {
       await setImmediate();
     }
   }
+}
+
+/** Better Auth can't look up a user whose delete has begun, so no remaining session is valid. */
+function* lookUp(writer: Writer, operation: Operation): Sliced<Result> {
+  const { model, limit, sortBy } = operation;
+  const result = yield* apply(writer, operation);
+  if (model !== 'user' || limit !== 1 || sortBy || typeof result === 'number') return result;
+  return result.filter(({ id }) => !isWaiting(writer.db, [model, id]));
 }
 
 /**

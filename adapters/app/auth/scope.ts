@@ -29,9 +29,9 @@ export function followedRead(): AdapterReadOptions {
   return { adapterRead: run && { run, isExplicit: readingSession.has(run) } };
 }
 
-/** Whether a route of Better Auth or a call of `auth.api` is running. */
-export async function isInRequest(): Promise<boolean> {
-  return (await contextModule()).tryGetCurrentAuthEndpointContext() !== undefined;
+/** Undefined: neither a route of Better Auth nor a call of `auth.api` is running. */
+export async function currentRequest(): Promise<Context.AuthEndpointContext | undefined> {
+  return (await contextModule()).tryGetCurrentAuthEndpointContext();
 }
 
 function contextModule(): Promise<typeof Context> {

@@ -9,6 +9,13 @@ import { byIndex, tableOf, withDefaults } from './models.js';
 /** Work that yields between its slices. */
 export type Sliced<Result> = Generator<void, Result, void>;
 
+/** Runs all slices at once. */
+export function complete<T>(slices: Sliced<T>): T {
+  let step = slices.next();
+  while (!step.done) step = slices.next();
+  return step.value;
+}
+
 export interface View {
   readonly models: Models;
   /** Outside of a command, each slice has its own. */

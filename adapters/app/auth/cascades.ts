@@ -1,0 +1,126 @@
+/**
+ * Writes the records of a login on the leader. A record is deleted after all that refer to it, so
+ * their triggers still find it. If they do not fit one batch, it waits for a timer:
+ *
+ *     the command    deletes 200 members, tries the delete of the organization, and sets the timer
+ *     the timer      does the same with the next 200
+ *     the timer      deletes the last 100 members, and the organization
+ */
+import { Table } from '../data/database.js';
+import type { DeleteHook } from '../data/layout.js';
+import { beforeDelete } from '../data/layout.js';
+import { setTimer, timersOf } from '../leader/context.js';
+import { Draft } from '../leader/draft.js';
+import type { TableDefinitions } from '../model/table.js';
+import type { Models, Row } from './models.js';
+import { tableOf } from './models.js';
+import type { Operation, RecordId, Writer } from './operations.js';
+import { deleteOf, pendingWriter, removeDependents, subjectOf } from './operations.js';
+import { complete, find } from './search.js';
+
+const cascadeCall = 'auth.cascade';
+
+/** The `db`s whose current writes follow the references already, so the hook skips them. */
+const cascading = new WeakSet();
+/** The `batched` of each `db`: all deletes of a command share one batch. */
+const batches = new WeakMap<object, number>();
+
+/** Writes to the `db` of a command or trigger, and so fires triggers. */
+export class TableWrites implements Writer {
+  batched = 0;
+  /** It has set a timer. */
+  hasMore = false;
+  readonly waiting: RecordId[] = [];
+  /** The models in which it has set a record. */
+  readonly changed: Set<string> = new Set();
+  private readonly draft: Draft;
+
+  constructor(
+    readonly db: object,
+    readonly models: Models,
+  ) {
+    const reader = Table.readerOf(tableOf(db, 'user'));
+    if (!(reader instanceof Draft)) throw new TypeError("a query can't write: use a command");
+    this.draft = reader;
+  }
+
+  write(model: string, id: string, row: Row | null): void {
+    if (row === null) return this.delete(model, id);
+    tableOf(this.db, model).set(id, row);
+    this.changed.add(model);
+  }
+
+  defer(input: Operation): void {
+    const call = { name: cascadeCall, input, user: null, queue: 'command' } as const;
+    setTimer(this.draft, { key: timerKey(input) }, call, this.draft.newId);
+    this.hasMore = true;
+  }
+
+  /** Tries the delete first, so that a trigger that refuses it undoes this batch, too. */
+  deleteLater(model: string, id: string): void {
+    const { length } = this.draft.writes;
+    this.delete(model, id);
+    this.draft.undo(length);
+    this.defer(deleteOf([model, id]));
+    this.waiting.push([model, id]);
+  }
+
+  /** A timer that outlived its work would delete records that are created later. */
+  cancel(operation: Operation): void {
+    timersOf(this.draft).delete(`${cascadeCall}/${timerKey(operation)}`);
+  }
+
+  private delete(model: string, id: string): void {
+    cascading.add(this.db);
+    try {
+      tableOf(this.db, model).delete(id);
+    } finally {
+      cascading.delete(this.db);
+    }
+    if (this.models[model]?.children.length) this.cancel(deleteOf([model, id]));
+  }
+}
+
+/** Whether the delete of this record has begun. That holds also if its timer has failed. */
+export function isWaiting(db: object, record: RecordId): boolean {
+  const timers = timersOf(Table.readerOf(tableOf(db, record[0])));
+  return timers.get(`${cascadeCall}/${timerKey(deleteOf(record))}`) !== undefined;
+}
+
+/** Applies `onDelete` also when an operator, a command or a trigger of the app deletes a record. */
+export function withCascades(tables: TableDefinitions, models: Models): TableDefinitions {
+  const hooked = Object.entries(models)
+    .filter(([, { children }]) => children.length > 0)
+    .map(([model]) => [
+      `auth.${model}`,
+      { ...tables[`auth.${model}`], [beforeDelete]: cascadeOf(models, model) },
+    ]);
+  return { ...tables, ...(Object.fromEntries(hooked) as TableDefinitions) };
+}
+
+function cascadeOf(models: Models, model: string): DeleteHook {
+  return (draft, db, id) => {
+    if (cascading.has(db) || !(draft instanceof Draft)) return true;
+    const operation = deleteOf([model, id]);
+    const writer = new TableWrites(db, models);
+    const [row] = complete(find(writer, operation));
+    if (row === undefined) return true;
+    writer.batched = batches.get(db) ?? 0;
+    // The writes of a trigger queue their triggers, so they can't be tried and undone. A plan finds
+    // a refusal before the first write, and leaves a large cascade wholly to the timer.
+    const plan = { ...pendingWriter(models), db, batched: writer.batched };
+    if (draft.isInTrigger && !complete(removeDependents(plan, model, row))) {
+      writer.defer(operation);
+      return false;
+    }
+    const isLast = complete(removeDependents(writer, model, row));
+    if (isLast) writer.cancel(operation);
+    else writer.deleteLater(model, id);
+    batches.set(db, writer.batched);
+    return isLast;
+  };
+}
+
+function timerKey(operation: Operation): string {
+  return `${operation.type} ${subjectOf(operation)}`;
+}
