@@ -144,6 +144,10 @@ export class Draft extends Reader {
     }
   }
 
+  get isInTrigger(): boolean {
+    return this.triggers?.isFiring ?? false;
+  }
+
   /** Call it within `run`. */
   triggerQueue(): TriggerQueue {
     this.hasRunTriggers = true;
