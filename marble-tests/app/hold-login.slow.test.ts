@@ -44,5 +44,6 @@ it('deletes the sessions of a deleted user, and expired records', async () => {
   });
   expect(left).toEqual([0, 0, 0, 0]);
   expect(cluster.statusOfB?.work).toContainEqual({ name: 'note', count: 450 });
+  expect(await cluster.codeOf(admin.cancelSome('auth.cascade', undefined))).toBe('rxraft/invalid');
   expect(cluster.reported).toEqual([]);
 });

@@ -26,13 +26,13 @@ export function unmarked(error: unknown): unknown {
   return new FinalRefusal(error.code, error.message.slice(mark.length), error.data);
 }
 
-/** Within a route or a call of `auth.api`, a final refusal becomes a 400. Other errors stay. */
+/** For an HTTP request, a final refusal becomes a 400. It stays for a plain call of `auth.api`. */
 export async function rejectRequest(error: unknown): Promise<never> {
-  const request = error instanceof FinalRefusal && (await currentRequest());
-  if (!request) throw error;
+  const endpoint = error instanceof FinalRefusal && (await currentRequest());
+  if (!endpoint || !endpoint.request) throw error;
   const { code, message, data } = error;
   // A 401 or 403 would tell `authenticate` that the login has ended.
   const answer = new APIError('BAD_REQUEST', { code, message, data });
-  refusals.set(Reflect.get(request.context.internalAdapter, 'findSession'), answer);
+  refusals.set(Reflect.get(endpoint.context.internalAdapter, 'findSession'), answer);
   throw Object.assign(answer, { code, data, cause: error });
 }

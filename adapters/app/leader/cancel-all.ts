@@ -27,8 +27,12 @@ export interface Cancelled {
   readonly next?: string | undefined;
 }
 
-/** Throws an AppError if neither the data nor the program knows the name. */
+/** Throws an AppError if the name is rxraft's own, or unknown to both data and program. */
 export function cancelSome(draft: Draft, { name, after }: CancelAll): Cancelled {
+  if (procedureOf(draft.state.triggers.app, name)?.ignoresHold) {
+    const text = `${name} is work of rxraft itself, which must not stay half done`;
+    throw new AppError(codes.invalid, `${text}: cancel a single timer if you have to`);
+  }
   const prefix = keyOfText(`${timersTable}/${name}/`);
   const start = after === undefined ? prefix : keyAfter(prefix + keyOfText(after));
   const records = draft.listSome({ ...withPrefix(prefix), start }, timersPerCall);

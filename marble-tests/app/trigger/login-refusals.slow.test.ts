@@ -63,19 +63,15 @@ it.each<[string, string, (token: string) => object]>([
   expect((await a.ask('sign-in/email', ann)).status).toBe(200);
 });
 
-it('gives auth.api an APIError, and scripts and the helpers for tests the Refused', async () => {
+it('gives auth.api, scripts and the helpers for tests the Refused', async () => {
   const { login, cluster, b, refuse } = await start('user');
   const node = cluster.node('b');
   const auth = betterAuth({ ...login.options, database: login.database(node) });
   await login.addUser(node, { id: 'bob', name: 'Bob', email: 'bob@example.com' });
   refuse('duplicate');
-  await expect(auth.api.signUpEmail({ body: ann })).rejects.toMatchObject({
-    statusCode: 400,
-    code: 'duplicate',
-    body: refused('duplicate'),
-  });
   const data = { name: ann.name, email: ann.email };
   for (const write of [
+    () => auth.api.signUpEmail({ body: ann }),
     () => b.adapter.create({ model: 'user', data }),
     () => b.adapter.transaction(({ create }) => create({ model: 'user', data })),
     () => login.addUser(node, { ...data, id: 'ann' }),
