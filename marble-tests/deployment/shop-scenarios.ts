@@ -12,7 +12,8 @@ import { simulateWorkload, workloadFaults } from './workload.js';
 type ShopCluster = WorkloadCluster<ShopWorkload>;
 type Fault = (cluster: ShopCluster) => Promise<void>;
 
-const faultGroups = {
+/** They fit any workload. */
+export const faultGroups = {
   leaders: { 'lost leaders': loseLeaders },
   machines: workloadFaults,
   clocks: { 'jumping clocks': jumpClocks },
@@ -23,7 +24,7 @@ const faultGroups = {
     'cut snapshots': deployFaults['cut snapshots'],
   },
   files: { ...fileFaults, ...clusterFaults },
-} satisfies Record<string, Record<string, Fault>>;
+} satisfies Record<string, Record<string, (cluster: WorkloadCluster) => Promise<void>>>;
 
 const doors = [
   'a command',
@@ -105,7 +106,7 @@ async function rollBack(cluster: ShopCluster): Promise<void> {
 }
 
 /** The first one goes on with batches that are never committed. */
-async function loseLeaders(cluster: ShopCluster): Promise<void> {
+async function loseLeaders(cluster: WorkloadCluster): Promise<void> {
   const first = await cluster.elected();
   cluster.isolate(first);
   await cluster.until('another node leads', () => (cluster.leader ?? first) !== first);
@@ -115,7 +116,7 @@ async function loseLeaders(cluster: ShopCluster): Promise<void> {
 }
 
 /** The clock of a leader jumps, and that of its successor does not. */
-async function jumpClocks(cluster: ShopCluster): Promise<void> {
+async function jumpClocks(cluster: WorkloadCluster): Promise<void> {
   const { system, random } = cluster;
   const before = system.clockOffsetMs;
   const aheadMs = random.oneOf(3, 50, 10_000) * 3_600_000;

@@ -29,10 +29,12 @@ const scenario = JSON.parse(process.argv[3] ?? 'null') as Required<Mutant>['scen
 const isApp = scenario !== null && typeof scenario === 'object' && 'app' in scenario;
 const isStore = scenario !== null && typeof scenario === 'object' && 'store' in scenario;
 const isShop = scenario !== null && typeof scenario === 'object' && 'shop' in scenario;
+const isHold = scenario !== null && typeof scenario === 'object' && 'hold' in scenario;
 const deployment = scenario && (await import('../deployment/scenarios.js'));
 const app = isApp ? await import('../deployment/app-scenarios.js') : null;
 const store = isStore ? await import('../deployment/store-scenarios.js') : null;
 const shop = isShop ? await import('../deployment/shop-scenarios.js') : null;
+const holds = isHold ? await import('../deployment/hold-scenarios.js') : null;
 
 async function hunt(seeds: number): Promise<Catch | null> {
   for (let seed = 1; seed <= seeds; seed += 1) {
@@ -41,6 +43,7 @@ async function hunt(seeds: number): Promise<Catch | null> {
       if (isApp) await app?.simulateSeats(scenario.app, seed);
       else if (isStore) await store?.simulateStore(scenario.store, seed);
       else if (isShop) await shop?.simulateShop(scenario.shop, seed);
+      else if (isHold) await holds?.simulateHolds(scenario.hold, seed);
       else if (scenario !== null) await deployment?.simulateDeployment(scenario, seed);
       else await simulate({ seed, nodes: sizes[seed % sizes.length] ?? 3, shrinkRuns: 0 });
     } catch (error) {

@@ -1,5 +1,6 @@
 /** A planted bug: a small change of the source, and how it must be found. */
 import type { AppScenario } from '../deployment/app-scenarios.js';
+import type { FaultGroup } from '../deployment/hold-scenarios.js';
 import type { Scenario } from '../deployment/scenarios.js';
 import type { ShopScenario } from '../deployment/shop-scenarios.js';
 import type { StoreScenario } from '../deployment/store-scenarios.js';
@@ -24,6 +25,7 @@ export interface Mutant {
   readonly scenario?:
     | Scenario
     | { readonly app: AppScenario }
+    | { readonly hold: FaultGroup }
     | { readonly shop: ShopScenario }
     | { readonly store: StoreScenario };
   /** The test that finds it. Default: the simulator must find it. */

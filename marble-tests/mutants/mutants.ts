@@ -5,6 +5,7 @@ import { changes } from './list/changes.js';
 import { defects } from './list/defects.js';
 import { disks } from './list/disks.js';
 import { files } from './list/files.js';
+import { holds } from './list/holds.js';
 import { pieces } from './list/pieces.js';
 import { rooms } from './list/rooms.js';
 import { triggers } from './list/triggers.js';
@@ -20,4 +21,5 @@ export const mutants: readonly Mutant[] = [
   ...files,
   ...archives,
   ...triggers,
+  ...holds,
 ];

@@ -1,0 +1,29 @@
+/** Bugs in the hold of an app. */
+import type { Mutant } from '../mutant.js';
+
+export const holds: readonly Mutant[] = [
+  {
+    name: 'a hold costs the running tasks an attempt',
+    failure: 'E9',
+    file: 'adapters/app/leader/hold.ts',
+    before: '  excuseTerm(draft, term);',
+    after: '',
+    scenario: { hold: 'leaders' },
+  },
+  {
+    name: 'a leader claims a task after a hold that it has not applied yet',
+    failure: 'E11',
+    file: 'adapters/app/leader/tasks.ts',
+    before: 'if (isHeldIn(draft)) return {};',
+    after: '',
+    scenario: { hold: 'leaders' },
+  },
+  {
+    name: 'a leader runs a timer after a hold that it has not applied yet',
+    failure: 'E11',
+    file: 'adapters/app/leader/timers.ts',
+    before: 'if (isHeldIn(draft)) return batch;',
+    after: '',
+    scenario: { hold: 'leaders' },
+  },
+];
