@@ -4,7 +4,7 @@ import type { Mutant } from '../mutant.js';
 export const holds: readonly Mutant[] = [
   {
     name: 'a hold costs the running tasks an attempt',
-    failure: 'E9',
+    failure: 'E17',
     file: 'adapters/app/leader/hold.ts',
     before: '  excuseTerm(draft, term);',
     after: '',
@@ -12,7 +12,7 @@ export const holds: readonly Mutant[] = [
   },
   {
     name: 'a leader claims a task after a hold that it has not applied yet',
-    failure: 'E11',
+    failure: 'E1',
     file: 'adapters/app/leader/tasks.ts',
     before: 'if (isHeldIn(draft)) return {};',
     after: '',
@@ -20,7 +20,7 @@ export const holds: readonly Mutant[] = [
   },
   {
     name: 'a leader runs a timer after a hold that it has not applied yet',
-    failure: 'E11',
+    failure: 'E1',
     file: 'adapters/app/leader/timers.ts',
     before: 'if (isHeldIn(draft)) return batch;',
     after: '',
