@@ -94,6 +94,12 @@ function browse(table: string, index = ''): Ask {
   return page('browse', { table, index, values: [], isReversed: false, after: null });
 }
 
+/** Gets through if the list of tables comes with the pending work by name. */
+const countsWork: Ask = async (client, at) => {
+  const seen = await browse('')(client, at);
+  return { ...seen, isAccepted: seen.text.includes('"work":') };
+};
+
 function rpc(request: NodeRequest): Ask {
   return (client) => client.rpc(request);
 }
@@ -179,6 +185,8 @@ function skipping(ask: Ask): Ask {
 const record = { table: 'TABLE', key: 'k' };
 const timer = { table: '$timers', key: 'remind/TABLE' };
 const json = '{"text":"changed"}';
+const load = (triggers: string): Ask =>
+  app('import', { edits: [{ type: 'set', ...record, record: json }], triggers, filled: [] });
 const value = plainValues.encode({ text: 'changed' });
 const duplicate = { ...record, record: '{"text":"taken"}' };
 const node = { name: 'a', role: 'node', prefixes: [], address: '' } as const;
@@ -239,9 +247,13 @@ export const doors: readonly Row[] = [
   ['app run, refusal', 'sees', unlessSecret(readersOfAll), run('fail')],
   ['app run, command', 'changes', administers, run('change')],
   ['app dismiss', 'accepted', administers, app('dismiss', { name: 'watch' })],
+  ['app cancelAll', 'accepted', administers, app('cancelAll', { name: 'reset' })],
+  ['app hold', 'accepted', administers, app('hold')],
   ['app resume', 'accepted', administers, app('resume')],
   ['app edit, key of a duplicate', 'sees', writes, edit('set', duplicate)],
   ['edit set', 'changes', writes, edit('set', { ...record, record: json })],
+  ['app import', 'changes', writes, load('all')],
+  ['app import, without triggers', 'changes', administers, load('none')],
   ['edit delete', 'changes', writes, edit('delete', record)],
   ['edit retry', 'changes', writesTimers, edit('retry', timer)],
   ['edit cancel', 'changes', writesTimers, edit('cancel', timer)],
@@ -263,6 +275,7 @@ export const doors: readonly Row[] = [
   ['dashboard browse', 'sees', reads, browse('TABLE')],
   ['dashboard browse, index', 'sees', reads, browse('TABLE', 'byText')],
   ['dashboard browse, timers', 'sees', readsTimers, browse('$timers')],
+  ['dashboard browse, work', 'accepted', readsTimers, countsWork],
   ['dashboard open', 'sees', reads, page('open', record)],
   ['dashboard errors', 'sees', readsAll, page('errors', failing)],
   ['dashboard errors, as a node', 'accepted', closed, page('errors', { ...failing, client: node })],
@@ -271,6 +284,10 @@ export const doors: readonly Row[] = [
   ['dashboard retry', 'changes', writesTimers, page('retry', { key: timer.key })],
   ['dashboard cancel', 'changes', writesTimers, page('cancel', { key: timer.key })],
   ['dashboard skip', 'accepted', writesTimers, skipping(page('skip', { key: timer.key }))],
+  ['dashboard cancelAll', 'accepted', administers, page('cancelAll', { name: 'change' })],
+  // The second row ends the hold of the first.
+  ['dashboard hold', 'accepted', administers, page('hold', {})],
+  ['dashboard resume', 'accepted', administers, page('resume', {})],
 
   ['rpc status', 'accepted', always(operators), rpc({ type: 'status' })],
   ['rpc readIndex', 'accepted', always(operators), rpc({ type: 'readIndex' })],
