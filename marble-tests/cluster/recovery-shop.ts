@@ -12,7 +12,7 @@ import { program, Run, temporaryFolder, until } from './cluster.js';
 
 export const snippets = new Snippets('docs/RECOVERY.md', 'recovery-guide');
 
-/** More than can be refunded at once. Their keys are `c0` and so on, and later ones begin with n. */
+/** More than can be refunded at once. Their keys begin with c, and those of the load with n. */
 export const oldCustomers = 80;
 
 const appFile = snippets.compile(
@@ -31,6 +31,7 @@ const appFile = snippets.compile(
   };
   const { app, command, task, trigger } = defineApp({ user: z.string(), tables });
   const send = (path, signal) => fetch(PROVIDER + path, { signal }).then((reply) => reply.text());
+  const quick = { timeoutMs: 5000 };
   const signUp = (db, id, cents) => {
     db.customers.set(id, { email: id, cents });
     db.addresses.set(id, id + ' Street');
@@ -59,8 +60,8 @@ const appFile = snippets.compile(
     reserve: command.internal(({ schedule }) => {
       for (const key of ['o1', 'o2']) schedule({ key }, 'abort', key);
     }),
-    greet: task(z.string(), ({ signal }, to) => send('/greet/' + to, signal), { timeoutMs: 5000 }),
-    charge: task(z.string(), ({ signal }, id) => send('/charge/' + id, signal), { timeoutMs: 5000 }),
+    greet: task(z.string(), ({ signal }, to) => send('/greet/' + to, signal), quick),
+    charge: task(z.string(), ({ signal }, id) => send('/charge/' + id, signal), quick),
     abort: task(z.string(), ({ signal }, id) => send('/abort/' + id, signal)),
     refund: task(Refund, ({ signal }, { customer }) => send('/refund/' + customer, signal)),
     digest: cron('* * * * * *', command.internal(() => {})),
