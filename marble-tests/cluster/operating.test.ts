@@ -42,7 +42,7 @@ it('backs up, verifies, restores and recovers with the commands as they are writ
   // Twice, because a file of the week before is replaced.
   for (let nights = 0; nights < 2; nights += 1) execFileSync('sh', ['-c', line], { env });
   // recovery-guide.test.ts runs the commands for the archive.
-  const form = /^rxraft ((backup|verify|restore|recover) (?!\/backup\/shop).*?)( +#.*)?$/gm;
+  const form = /^rxraft ((backup|verify|restore|recover) (?!\S+\/shop).*?)( +#.*)?$/gm;
   const commands = [...manual.matchAll(form)];
   expect(commands.map(([, , name]) => name)).toEqual(['backup', 'verify', 'restore', 'recover']);
   let stdout = '';
