@@ -68,6 +68,7 @@ it('counts the work by name, and cancels one name in batches', async () => {
 it('refuses a name that it does not know, but not one without pending work', async () => {
   const { cancelAll } = start();
   expect(await cancelAll('pay')).toEqual([[0, 0]]);
+  expect(await cancelAll('nightly')).toEqual([[0, 1]]);
   await expect(cancelAll('pya')).rejects.toThrow('no timer, command or task has the name "pya"');
 });
 
@@ -100,8 +101,7 @@ it('works in a store that pending work has filled', async () => {
 it('needs the role admin, also for an import that passes triggers by', async () => {
   const { cluster, admin, audited } = start('write');
   const edits = [{ type: 'set', table: 'texts', key: 'a', record: '"a"' }] as const;
-  const load = (triggers: 'all' | 'writes' | 'none') =>
-    admin.edit(edits, undefined, { triggers, filled: [] });
+  const load = (triggers: 'all' | 'writes' | 'none') => admin.edit(edits, undefined, { triggers });
   const requests = [
     () => admin.hold(),
     () => admin.cancelSome('pay', undefined),

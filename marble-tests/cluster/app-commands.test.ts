@@ -53,6 +53,7 @@ it('holds, counts and cancels the work, as the manual does', async () => {
 
 it.each([
   ['cancel --all release/A1', 2, 'a name without a key'],
+  ['cancel release', 1, 'add --all'],
   ['cancel --all relase', 1, 'no timer, command or task has the name "relase"'],
   ['import seats --triggers off', 2, 'all, writes, none'],
   ['import seats', 0, 'Imported 1 record.'],

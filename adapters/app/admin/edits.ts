@@ -27,7 +27,7 @@ import { triggerOf } from '../run/blame.js';
 import { plainValues } from '../model/users.js';
 import { checkedRecord } from './checks.js';
 import { adminCodes, noSuchTable } from './errors.js';
-import type { Import, Outcome } from './import-part.js';
+import type { Import, ImportProgress, Outcome } from './import-part.js';
 import { ImportPart } from './import-part.js';
 
 /** The name of the call. Its input is a list of edits. */
@@ -65,6 +65,8 @@ export interface Edited {
   readonly skipped?: readonly number[] | undefined;
   /** Only for an import: what triggers have done in these edits. */
   readonly effects?: readonly TriggerEffect[] | undefined;
+  /** Only for an import: send it with the next part. */
+  readonly progress?: ImportProgress | undefined;
   /** Why the next one was refused. */
   readonly error?: ErrorFields | undefined;
 }
@@ -87,6 +89,7 @@ export function runEdits(
     count,
     skipped,
     effects: imported?.effects,
+    progress: imported?.progress,
     error,
   });
   for (const edit of edits) {

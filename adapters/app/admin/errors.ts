@@ -13,6 +13,8 @@ export const adminCodes = {
   conflict: 'rxraft/conflict',
   /** A migration fails at the record, and only a write with `ifRevision` corrects it. */
   needsRevision: 'rxraft/needs-revision',
+  /** `--missing` finds a record that a trigger of the same import may have created. */
+  displaced: 'rxraft/displaced',
   /** The schema would drop a field. */
   unknownField: 'rxraft/unknown-field',
   /** The leader runs a release without these operations. */

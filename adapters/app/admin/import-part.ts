@@ -1,40 +1,66 @@
-/** Runs the triggers of an import in its mode, and stops before a total counts a record twice. */
+/**
+ * Runs the triggers of an import in its mode, and notices where the file and the triggers both
+ * write to a table. An import has many parts, so its client carries the `ImportProgress`.
+ */
+import { revisionOf } from '../../store/index.js';
+import { decodeRecord } from '../data/app-state.js';
 import { keyOfText } from '../data/layout.js';
+import { isSameRow } from '../data/rows.js';
 import type { TriggerEffect } from '../data/trigger-effects.js';
-import { changedTables, sumOfEffects } from '../data/trigger-effects.js';
+import { sumOfEffects } from '../data/trigger-effects.js';
 import { cursorKey, decodeCursor } from '../data/triggers.js';
 import type { Draft } from '../leader/draft.js';
 import { triggersIn } from '../leader/trigger-entries.js';
 import { withTriggerMode } from '../leader/trigger-modes.js';
 import type { TriggerMode } from '../model/migration.js';
+import { plainValues } from '../model/users.js';
 import { AppError } from '../wire/errors.js';
 import { adminCodes } from './errors.js';
+
+/** For each kind of event, the tables in which it has happened. */
+export interface ImportProgress {
+  /** Of the data before the import. */
+  readonly revision: number;
+  /** A line was stored. */
+  readonly stored: readonly string[];
+  /** `--missing` has left a record alone that equals its line. */
+  readonly equal: readonly string[];
+  /** `--missing` has left a record alone that differs from its line. */
+  readonly different: readonly string[];
+  /** A trigger has changed another record than that of its line. */
+  readonly changed: readonly string[];
+  /** Such a record was new. */
+  readonly created: readonly string[];
+}
 
 /** What makes a list of edits a part of an import. */
 export interface Import {
   readonly triggers: TriggerMode;
-  /** The tables in which the earlier parts have stored records. */
-  readonly filled: readonly string[];
+  /** From the answer to the part before. */
+  readonly progress?: ImportProgress | undefined;
 }
 
 export type Outcome = 'skipped' | 'done';
 
-interface Place {
+interface Line {
   readonly table: string;
   readonly key: string;
+  readonly record?: Uint8Array;
 }
 
 export class ImportPart {
+  progress: ImportProgress;
   private readonly mode: TriggerMode;
-  private readonly filled: Set<string>;
   private readonly all: TriggerEffect[] = [];
 
   constructor(
     private readonly draft: Draft,
-    { triggers, filled }: Import,
+    { triggers, progress }: Import,
   ) {
+    const { revision } = draft.state.store;
+    const none = { revision, stored: [], equal: [], different: [], changed: [], created: [] };
     this.mode = triggers;
-    this.filled = new Set(filled);
+    this.progress = progress ?? none;
   }
 
   get effects(): TriggerEffect[] {
@@ -42,25 +68,56 @@ export class ImportPart {
   }
 
   /** Throws what the edit throws, or an AppError. The edit has then written nothing. */
-  run(place: Place, edit: () => Outcome): Outcome {
-    const { draft, mode, filled } = this;
+  run(line: Line, edit: () => Outcome): Outcome {
+    const { draft, mode } = this;
     const { length } = draft.writes;
-    const { result, effects } = withTriggerMode(draft, mode, edit);
-    if (result === 'skipped') return result;
-    const refusal = this.refusePass(place) ?? this.refuseDoubling(place, effects);
-    if (refusal !== null) {
+    const { result, effects, changes } = withTriggerMode(draft, mode, edit);
+    const own = keyOfText(`${line.table}/${line.key}`);
+    if (result === 'skipped') {
+      this.onSkipped(line, own);
+      return result;
+    }
+    const others = changes.filter(({ key }) => key !== own);
+    const filled = others.find(({ table }) => table !== line.table && this.isFilled(table));
+    const refusal = this.refusePass(line) ?? (filled && doublingOf(line.table, filled.table));
+    if (refusal !== undefined) {
       draft.undo(length);
       throw new AppError(adminCodes.conflict, refusal);
     }
-    filled.add(place.table);
+    this.note('stored', line.table);
+    for (const { table, isNew } of others) {
+      this.note('changed', table);
+      if (isNew) this.note('created', table);
+    }
     this.all.push(...effects);
     return result;
   }
 
+  /** A repeated import with `--missing` stores nothing in the tables that it has filled before. */
+  private isFilled(table: string): boolean {
+    const { stored, equal, different } = this.progress;
+    return stored.includes(table) || (equal.includes(table) && !different.includes(table));
+  }
+
+  /** Throws an AppError if the record may be in the way only because of this import. */
+  private onSkipped({ table, record }: Line, key: string): void {
+    const stored = this.draft.current(key);
+    const isEqual = isSameRow(decodeRecord(stored), record && plainValues.decode(record));
+    this.note(isEqual ? 'equal' : 'different', table);
+    const { created, revision } = this.progress;
+    if (isEqual || stored === null || !created.includes(table)) return;
+    if (!this.draft.isPending(key) && revisionOf(stored) <= revision) return;
+    throw new AppError(
+      adminCodes.displaced,
+      `this record was written during the import, whose triggers create records in ${table}, ` +
+        'and it differs from the line. If the line is right, import it without --missing',
+    );
+  }
+
   /** A pass would later show the record to its trigger, without the limits of the mode. */
-  private refusePass({ table, key }: Place): string | null {
+  private refusePass({ table, key }: Line): string | undefined {
     const { draft, mode } = this;
-    if (mode === 'all') return null;
+    if (mode === 'all') return undefined;
     const passing = triggersIn(draft).find(
       (each) =>
         each.table === table &&
@@ -68,18 +125,21 @@ export class ImportPart {
         !each.isRemoved &&
         keyOfText(key) >= decodeCursor(draft.current(cursorKey(each))).next,
     );
-    if (passing === undefined) return null;
+    if (passing === undefined) return undefined;
     const cause = `the pass of the trigger ${passing.name} would ignore --triggers ${mode}`;
     return `${cause}: wait until rxraft status shows no open pass`;
   }
 
-  private refuseDoubling({ table }: Place, effects: readonly TriggerEffect[]): string | null {
-    const other = changedTables(effects).find((each) => each !== table && this.filled.has(each));
-    if (other === undefined) return null;
-    return (
-      `its triggers would change ${other}, which this import has filled, so a total could count ` +
-      'the record twice. If the file has the results of the triggers, import it with ' +
-      `--triggers none. If it lacks them, import ${table} by itself`
-    );
+  private note(event: Exclude<keyof ImportProgress, 'revision'>, table: string): void {
+    const tables = this.progress[event];
+    if (!tables.includes(table)) this.progress = { ...this.progress, [event]: [...tables, table] };
   }
+}
+
+function doublingOf(table: string, other: string): string {
+  return (
+    `its triggers would change ${other}, which this import has filled, so a total could count ` +
+    `the record twice. Do not repeat this command. If the file's records of ${other} come from ` +
+    `the same moment of this app, they include ${table}: import the rest with --triggers none`
+  );
 }

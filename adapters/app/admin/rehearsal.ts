@@ -45,8 +45,9 @@ export interface MigrationReport {
   /** The records that had not passed it yet. */
   readonly total: number;
   readonly counts: Record<RecordOutcome, number>;
-  /** What is left of that option for these records. */
   readonly mayDelete: number;
+  /** By the cluster, before it stopped. They count towards `mayDelete`. */
+  readonly deletedBefore: number;
   effects: readonly TriggerEffect[];
   /** It has no samples, because keys and errors can reveal secrets, too. */
   readonly isSecret: boolean;
@@ -115,7 +116,8 @@ export class AppRehearsal {
       name,
       total: state.store.keys.count(rest),
       counts: { changed: 0, unchanged: 0, deleted: 0, failed: 0 },
-      mayDelete: rulesOf(migrate).mayDelete - deletedBefore,
+      mayDelete: rulesOf(migrate).mayDelete,
+      deletedBefore,
       effects: [],
       samples: { changed: [], unchanged: [], deleted: [], failed: [] },
       isSecret: this.secretTables.includes(table.name),

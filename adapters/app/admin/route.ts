@@ -37,6 +37,16 @@ export const edit = v.variant('type', [
 
 const edits = v.pipe(v.array(edit), v.nonEmpty());
 
+const tables = v.pipe(v.array(name), v.maxLength(4096), v.readonly());
+const progress = v.strictObject({
+  revision: count,
+  stored: tables,
+  equal: tables,
+  different: tables,
+  changed: tables,
+  created: tables,
+});
+
 export const requestSchema = v.variant('type', [
   v.strictObject({ type: v.literal('tables'), consistency }),
   v.strictObject({ type: v.literal('schema'), table: v.string() }),
@@ -55,7 +65,7 @@ export const requestSchema = v.variant('type', [
     type: v.literal('import'),
     edits,
     triggers: v.picklist(triggerModes),
-    filled: v.pipe(v.array(name), v.maxLength(4096)),
+    progress: v.optional(progress),
     lane,
   }),
   v.strictObject({ type: v.literal('run'), name: v.string(), input: text, user: text, lane }),
@@ -129,8 +139,8 @@ async function replyTo(admin: Admin, request: AdminRequest): Promise<Reply> {
     case 'edit':
       return changed(await admin.edit(request.edits, request.lane));
     case 'import': {
-      const { triggers, filled } = request;
-      return changed(await admin.edit(request.edits, request.lane, { triggers, filled }));
+      const { triggers, progress } = request;
+      return changed(await admin.edit(request.edits, request.lane, { triggers, progress }));
     }
     case 'run':
       return changed(await admin.run(request, request.lane));

@@ -28,11 +28,6 @@ export function sumOfEffects(effects: readonly TriggerEffect[]): TriggerEffect[]
   return [...sums.values()];
 }
 
-/** The tables that these effects have changed. */
-export function changedTables(effects: readonly TriggerEffect[]): string[] {
-  return effects.flatMap(([kind, name]) => (kind === 'written' || kind === 'deleted' ? name : []));
-}
-
 /** A sentence for each, such as `Triggers scheduled refund 3 times`. Tables come first. */
 export function describeEffects(effects: readonly TriggerEffect[]): string[] {
   return Object.entries(phrases).flatMap(([kind, phrase]) =>

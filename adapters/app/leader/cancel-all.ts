@@ -29,7 +29,8 @@ export interface Cancelled {
 
 /** Throws an AppError if the name is rxraft's own, or unknown to both data and program. */
 export function cancelSome(draft: Draft, { name, after }: CancelAll): Cancelled {
-  if (procedureOf(draft.state.triggers.app, name)?.ignoresHold) {
+  const procedure = procedureOf(draft.state.triggers.app, name);
+  if (procedure?.ignoresHold) {
     const text = `${name} is work of rxraft itself, which must not stay half done`;
     throw new AppError(codes.invalid, `${text}: cancel a single timer if you have to`);
   }
@@ -46,7 +47,8 @@ export function cancelSome(draft: Draft, { name, after }: CancelAll): Cancelled 
     timers.delete(`${name}/${next}`);
     count += 1;
   }
-  return { count, crons: records.length - count, next };
+  const isDeclared = after === undefined && procedure?.cron !== undefined;
+  return { count, crons: records.length - count + Number(isDeclared), next };
 }
 
 function requireSchedulable({ state }: Draft, name: string): void {

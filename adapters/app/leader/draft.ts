@@ -45,6 +45,12 @@ export class Write {
   }
 }
 
+interface RecordChange {
+  readonly key: Key;
+  readonly before: StoredRecord | null;
+  readonly after: StoredRecord | null;
+}
+
 /** The records of one run of the app's code. */
 interface Written {
   readonly last: Map<Key, Write>;
@@ -268,14 +274,15 @@ export class Draft extends Reader {
     return this.resizes(kept).reduce((sum, { before, after }) => sum + after - before, 0);
   }
 
-  /** The last write of each key after this many, unless it leaves the key as it was. */
-  changesAfter(kept: number): Write[] {
-    const first = new Map<Key, Write>();
-    for (const write of this.writes.slice(kept).reverse()) first.set(write.key, write);
-    return [...first.values()].reverse().flatMap(({ key, hidden }) => {
-      const last = this.pending.get(key) as Write;
-      return haveSameValue(hidden ? hidden.record : super.find(key), last.record) ? [] : last;
-    });
+  /** The keys whose values the writes after this many have changed. */
+  changesAfter(kept: number): RecordChange[] {
+    const changes = new Map<Key, RecordChange>();
+    for (const { key, hidden } of this.writes.slice(kept)) {
+      if (changes.has(key)) continue;
+      const before = hidden ? hidden.record : super.find(key);
+      changes.set(key, { key, before, after: this.find(key) });
+    }
+    return [...changes.values()].filter(({ before, after }) => !haveSameValue(before, after));
   }
 
   /** Whether the writes after this many are those of a login, and fit. `room`: before them. */

@@ -11,8 +11,18 @@
  * ask `isHeldIn`.
  */
 import type { Observable } from 'rxjs';
-import { distinctUntilChanged, map, startWith, switchMap } from 'rxjs';
+import {
+  catchError,
+  defer,
+  distinctUntilChanged,
+  EMPTY,
+  map,
+  merge,
+  startWith,
+  switchMap,
+} from 'rxjs';
 import type { NodeView } from '../../replica/index.js';
+import { onEach } from '../../replica/index.js';
 import { ownKeys } from '../data/layout.js';
 import { holdNotice } from '../data/notices.js';
 import { isHeld } from '../data/work.js';
@@ -47,16 +57,18 @@ export function endHold(draft: Draft): boolean {
 /** Switches between the two, as the applied data says, and warns when a hold begins. */
 export function byHold(
   { state, warn }: Runtime,
-  { id, tracker }: NodeView,
+  { id, tracker, log }: NodeView,
   { free$, held$ }: Record<'free$' | 'held$', Observable<never>>,
 ): Observable<never> {
+  // A leader that still applies its stored log may pass a hold that has ended.
+  const warning$ = onEach(
+    defer(() => log.read()),
+    () => warn(`${id} ${holdNotice}`),
+  ).pipe(catchError(() => EMPTY));
   return tracker.applied$.pipe(
     startWith(0),
     map(() => isHeld(state)),
     distinctUntilChanged(),
-    switchMap((holds) => {
-      if (holds) warn(`${id} ${holdNotice}`);
-      return holds ? held$ : free$;
-    }),
+    switchMap((holds) => (holds ? merge(warning$, held$) : free$)),
   );
 }

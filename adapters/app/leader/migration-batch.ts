@@ -44,11 +44,12 @@ export type StepResult =
   | { readonly failure: MigrationFailure; readonly error: Error };
 
 class DeletesTooMany extends AppError {
-  constructor(mayDelete: number) {
+  /** `deleted`: in the stored batches. */
+  constructor(mayDelete: number, deleted: number) {
     super(
       codes.limit,
-      `it would delete more records than its mayDelete of ${mayDelete}, and has stopped before. ` +
-        'Correct the migration, or raise mayDelete, and restart',
+      `it would delete more records than its mayDelete of ${mayDelete}, and has stopped after ` +
+        `deleting ${deleted}, which count. Correct the migration, or raise mayDelete, and restart`,
     );
   }
 }
@@ -112,6 +113,7 @@ export class MigrationStep {
     const { table } = migration;
     const { mayDelete } = migration.rules;
     const tally = this.tallySoFar();
+    const deletedBefore = tally.deleted;
     const effects = [...(tally.effects ?? [])];
     const keys = this.nextKeys(maxRecords);
     let records = 0;
@@ -119,12 +121,14 @@ export class MigrationStep {
       const work = { id: `${name} ${this.revision} ${key}`, name, isRepeated: false };
       try {
         const migrated = this.pipeline.attempt(work, () => migration.run(key));
+        if (migrated.result === 'deleted' && tally.deleted >= mayDelete) {
+          throw new DeletesTooMany(mayDelete, deletedBefore);
+        }
         tally[migrated.result] += 1;
         effects.push(...migrated.effects);
       } catch (cause) {
         return this.onError(key, cause);
       }
-      if (tally.deleted > mayDelete) return this.fail('error', key, new DeletesTooMany(mayDelete));
       records += 1;
       if (draft.isLarge || slice.isOver) break;
     }

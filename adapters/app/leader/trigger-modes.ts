@@ -1,4 +1,5 @@
 /** Runs one write of an import or a migration in its `TriggerMode`, and notes what triggers do. */
+import type { Key } from '../../store/index.js';
 import { isIndexKey } from '../data/layout.js';
 import type { TriggerEffect } from '../data/trigger-effects.js';
 import type { TriggerMode } from '../model/migration.js';
@@ -8,28 +9,32 @@ import type { Draft } from './draft.js';
 
 export interface TriggerScope {
   readonly mode: TriggerMode;
+  /** They are not summed up yet. */
   readonly effects: TriggerEffect[];
+  /** The records that triggers have written or deleted. */
+  readonly changes: { readonly table: string; readonly key: Key; readonly isNew: boolean }[];
 }
 
-/** The effects are not summed up yet. */
 export function withTriggerMode<Result>(
   draft: Draft,
   mode: TriggerMode,
   write: () => Result,
-): { readonly result: Result; readonly effects: readonly TriggerEffect[] } {
-  const { effects } = (draft.triggerScope = { mode, effects: [] });
+): TriggerScope & { readonly result: Result } {
+  const scope = (draft.triggerScope = { mode, effects: [], changes: [] });
   try {
-    return { result: write(), effects };
+    return { result: write(), ...scope };
   } finally {
     draft.triggerScope = null;
   }
 }
 
 /** Notes each record that the writes after this many have changed. */
-export function noteWrites(draft: Draft, { effects }: TriggerScope, kept: number): void {
-  for (const { key, fields } of draft.changesAfter(kept)) {
+export function noteWrites(draft: Draft, { effects, changes }: TriggerScope, kept: number): void {
+  for (const { key, before, after } of draft.changesAfter(kept)) {
     if (isIndexKey(key) || key.startsWith('$')) continue;
-    effects.push([fields === null ? 'deleted' : 'written', key.slice(0, key.indexOf('/')), 1]);
+    const table = key.slice(0, key.indexOf('/'));
+    effects.push([after === null ? 'deleted' : 'written', table, 1]);
+    changes.push({ table, key, isNew: before === null });
   }
 }
 

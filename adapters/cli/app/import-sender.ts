@@ -1,15 +1,18 @@
 /** Sends the parts of one import, and reports what triggers have done in it. */
 import type { Edit, Edited } from '../../app/admin/edits.js';
 import { adminCodes } from '../../app/admin/errors.js';
+import type { ImportProgress } from '../../app/admin/import-part.js';
 import type { TableSummary } from '../../app/admin/reads.js';
 import type { TriggerEffect } from '../../app/data/trigger-effects.js';
-import { changedTables, describeEffects, sumOfEffects } from '../../app/data/trigger-effects.js';
+import { describeEffects, sumOfEffects } from '../../app/data/trigger-effects.js';
 import type { TriggerMode } from '../../app/model/migration.js';
 import { AppError } from '../../app/wire/errors.js';
 import type { AdminClient } from './admin-client.js';
 
 export class ImportSender {
-  private readonly filled = new Set<string>();
+  /** Those of the lines that are done. */
+  private readonly tables = new Set<string>();
+  private progress: ImportProgress | undefined;
   private effects: readonly TriggerEffect[] = [];
   /** A node or its leader is older, and takes only plain edits. */
   private isPlain = false;
@@ -22,16 +25,15 @@ export class ImportSender {
   /** Applies the first edits. Rejects as `AdminClient` does. */
   async send(edits: Edit<string>[]): Promise<Edited> {
     const edited = await this.ask(edits);
-    const skipped = new Set(edited.skipped);
-    const stored = edits.slice(0, edited.count).filter((_, at) => !skipped.has(at));
-    for (const { table } of stored) this.filled.add(table);
+    for (const { table } of edits.slice(0, edited.count)) this.tables.add(table);
+    this.progress = edited.progress ?? this.progress;
     this.effects = sumOfEffects([...this.effects, ...(edited.effects ?? [])]);
     return edited;
   }
 
   /** A sentence for each line. */
   report(tables: readonly TableSummary[]): string[] {
-    const watched = tables.filter(({ name, triggers }) => triggers && this.filled.has(name));
+    const watched = tables.filter(({ name, triggers }) => triggers && this.tables.has(name));
     const listed = watched.map(({ name, triggers = [] }) => `${name} (${triggers.join(', ')})`);
     const lines = describeEffects(this.effects);
     if (this.triggers === 'none') {
@@ -43,9 +45,10 @@ export class ImportSender {
           'not report them. If the file has their results, too, a total counts each record twice',
       );
     }
-    const others = new Set(changedTables(this.effects).filter((each) => this.filled.has(each)));
-    for (const table of this.filled.size > 1 ? others : []) {
-      lines.push(`Both the file and triggers wrote to ${table}: check that it has nothing twice`);
+    for (const table of this.progress?.changed.filter((each) => this.tables.has(each)) ?? []) {
+      lines.push(
+        `Warning: the file has ${table}, which triggers changed: check for doubled totals`,
+      );
     }
     return lines.map((line) => `${line}.`);
   }
@@ -54,7 +57,7 @@ export class ImportSender {
     const { client, triggers } = this;
     if (this.isPlain) return client.ask({ type: 'edit', edits });
     try {
-      return await client.ask({ type: 'import', edits, triggers, filled: [...this.filled] });
+      return await client.ask({ type: 'import', edits, triggers, progress: this.progress });
     } catch (error) {
       const isOlder = error instanceof AppError && error.code === adminCodes.oldLeader;
       if (!isOlder || triggers !== 'all') throw error;

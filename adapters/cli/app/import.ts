@@ -54,6 +54,12 @@ const maxBatch = { lines: 500, length: 256 << 10 };
 const linesPerTurn = 50;
 const maxNamedDuplicates = 100;
 
+/** With `--missing`, these refusals leave out only their line. */
+const causesToGoOn = new Map([
+  ['duplicate', 'a unique index'],
+  [adminCodes.displaced, 'a trigger'],
+]);
+
 /** What a node of 0.4, or its leader, answers to `skipsExisting`. */
 const oldRefusal = /^the request is invalid.*"skipsExisting"$|the record exists already$/;
 
@@ -97,8 +103,8 @@ export class RecordImport {
   readonly sender: ImportSender;
   private count = 0;
   private left = 0;
-  /** The missing records whose unique value another record has taken since. */
-  private readonly duplicates = { count: 0, lines: '' };
+  /** The missing records whose place or unique value another record has taken. */
+  private readonly duplicates = { count: 0, lines: '', causes: new Set<string>() };
   private batchLines = maxBatch.lines;
   private last: Line | undefined;
   private plainRows: PlainRows | undefined;
@@ -144,10 +150,11 @@ export class RecordImport {
   }
 
   private get leftOut(): string {
-    const { count, lines } = this.duplicates;
+    const { count, lines, causes } = this.duplicates;
     if (count === 0) return '';
     const rest = count > maxNamedDuplicates ? '…\n' : '';
-    return `left out ${recordCount(count)}, because of a unique index:\n${lines}${rest}`;
+    const cause = [...causes].join(' or ');
+    return `left out ${recordCount(count)}, because of ${cause}:\n${lines}${rest}`;
   }
 
   private async sourceOf(input: AsyncIterable<Buffer>): Promise<Source> {
@@ -170,7 +177,9 @@ export class RecordImport {
       const { line, row, edit } = batch[0] as Line;
       const refusal = this.plainRows ? rowRefusalOf(error) : refusalOf(error);
       const text = `${describeLine(line, row)}: ${pathOf(edit).slice(0, 200)}: ${refusal}`;
-      if (!this.options.isMissingOnly || error.code !== 'duplicate') throw new InputError(text);
+      const cause = this.options.isMissingOnly && causesToGoOn.get(error.code);
+      if (!cause) throw new InputError(text);
+      this.duplicates.causes.add(cause);
       this.duplicates.count += 1;
       if (this.duplicates.count <= maxNamedDuplicates) this.duplicates.lines += `${text}\n`;
       this.last = batch.shift();

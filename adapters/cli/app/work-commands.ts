@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { timersTable } from '../../app/data/layout.js';
 import { AppError } from '../../app/wire/errors.js';
-import { counted, stripControlChars } from '../../codec/text.js';
+import { counted, stripControlChars, toText } from '../../codec/text.js';
 import { errorMessage, OutcomeUnknown } from '../../errors.js';
 import type { ClientFlags } from '../client-commands.js';
 import { client, keyCommand } from '../client-commands.js';
@@ -22,6 +22,9 @@ export function addWorkCommands(program: Command): void {
       .argument('<timer>', `NAME/KEY: see rxraft list '${timersTable}/'`)
       .action((given: string, flags: CancelFlags) => {
         const key = given.replace(/^\$timers\//, '');
+        if (type === 'cancel' && !flags.all && !key.includes('/')) {
+          throw new InputError(`${toText(key)}: not found. Give NAME/KEY, or add --all to a name`);
+        }
         return flags.all
           ? cancelAll(key, flags)
           : applyEdit({ type, table: timersTable, key }, flags);
@@ -76,6 +79,6 @@ async function cancelAll(name: string, flags: ClientFlags): Promise<void> {
     const text = `${errorMessage(cause)}\n${summary()}${isUnknown ? ', and maybe more' : ''}`;
     throw new (isUnknown ? OutcomeUnknown : InputError)(`${text}. Repeat the command.`, { cause });
   }
-  const crons = `This leaves ${counted(done.crons, 'cron')}: see rxraft cancel ${shown}/KEY.\n`;
+  const crons = `This leaves ${counted(done.crons, 'cron')}. rxraft skip skips the due firings.\n`;
   await writeOutput(`${summary()}.\n${done.crons > 0 ? crons : ''}`);
 }

@@ -42,10 +42,13 @@ export function objectionsTo(report: MigrationReport, mayDelete: readonly string
         `If you intend that, add --may-delete ${table}.`,
     );
   }
-  if (counts.deleted > report.mayDelete) {
+  const { deletedBefore } = report;
+  if (counts.deleted > Math.max(report.mayDelete - deletedBefore, 0)) {
+    const earlier = deletedBefore > 0 ? ` after ${recordCount(deletedBefore)} in this data` : '';
     objections.push(
-      `${name} would STOP: it deletes ${recordCount(counts.deleted)}, and its mayDelete allows ` +
-        `${Math.max(report.mayDelete, 0).toLocaleString('en-US')}. Correct it, or raise mayDelete.`,
+      `${name} would STOP: it deletes ${recordCount(counts.deleted)}${earlier}, and its ` +
+        `mayDelete allows ${report.mayDelete.toLocaleString('en-US')}. ` +
+        'Correct it, or raise mayDelete.',
     );
   }
   for (const [kind, other, count] of report.effects) {

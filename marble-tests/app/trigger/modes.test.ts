@@ -30,8 +30,8 @@ const line = (table: string, key: string, record: unknown) =>
   ({ type: 'set', table, key, record: JSON.stringify(record) }) as const;
 const orders = [line('orders', 'a', { cents: 100 }), line('orders', 'b', { cents: 200 })];
 
-const load = (shop: Shop, triggers: TriggerMode, edits = orders, filled: string[] = []) =>
-  shop.settle(shop.admin.edit(edits, undefined, { triggers, filled }));
+const load = (shop: Shop, triggers: TriggerMode) =>
+  shop.settle(shop.admin.edit(orders, undefined, { triggers }));
 
 const totalOf = (shop: Shop) => shop.select((db) => db.totals.get('all'));
 const workOf = (shop: Shop) => shop.statusOfB?.work?.map(({ name, count }) => `${count} ${name}`);
@@ -51,27 +51,6 @@ it.each([
   // The mode ends with the import.
   await shop.run(({ db }) => db.orders.set('c', { cents: 1 }));
   expect(workOf(shop)).toEqual([mode === 'all' ? '3 mail' : '1 mail']);
-});
-
-it.each([
-  ['this part', [line('totals', 'all', 300), ...orders], [], 1],
-  ['an earlier part', orders, ['totals'], 0],
-])('stops before a trigger changes a table that %s has filled', async (_, edits, filled, count) => {
-  const shop = await new Shop(version(procedures)).fill(0);
-  await shop.run(({ db }) => db.totals.set('all', 300));
-  const { error, ...done } = await load(shop, 'writes', edits, filled);
-  expect(error?.message).toMatch(/would change totals, .* --triggers none/);
-  expect(done).toEqual({ count, effects: [] });
-  expect(await shop.select((db) => [db.totals.get('all'), db.orders.count()])).toEqual([300, 0]);
-});
-
-it('goes on if the import has left that table alone, or if the trigger changes nothing', async () => {
-  const shop = await new Shop(version({ revenue })).fill(2);
-  const missing = { ...line('totals', 'all', 301), ifRevision: 0, skipsExisting: true };
-  expect(await load(shop, 'writes', [missing, ...orders])).toMatchObject({ count: 3 });
-  const free = [line('orders', 'c', { cents: 0 })];
-  expect(await load(shop, 'all', free, ['totals'])).toEqual({ count: 1, effects: [] });
-  await shop.expectTotal(301);
 });
 
 it('refuses a record that an open pass would show to its trigger', async () => {
@@ -162,6 +141,15 @@ it('deletes no record by default, and none beyond mayDelete, also after a deploy
   expect(await stopped({ mayDelete: 449 })).toContain('"1899"');
   await shop.complete(version({}, { orders: dropOdd({ mayDelete: 450 }) }));
   expect(stored()).toBe(450);
+});
+
+it('goes on with corrected code, which deletes no more', async () => {
+  const shop = await new Shop().fill(900);
+  await shop.deploy(version({}, { orders: dropOdd({ mayDelete: 300 }) }));
+  await shop.until(() => shop.reported.length > 0);
+  const [, deleted] = /has stopped after deleting ([1-9]\d*)/.exec(shop.reported[0] ?? '') ?? [];
+  await shop.complete(version({}, { orders: { dropOdd: migration((order: Order) => order) } }));
+  expect(await shop.select((db) => db.orders.count())).toBe(900 - Number(deleted));
 });
 
 it('counts what triggers do through all batches and a change of the leader', async () => {

@@ -186,7 +186,7 @@ const record = { table: 'TABLE', key: 'k' };
 const timer = { table: '$timers', key: 'remind/TABLE' };
 const json = '{"text":"changed"}';
 const load = (triggers: string): Ask =>
-  app('import', { edits: [{ type: 'set', ...record, record: json }], triggers, filled: [] });
+  app('import', { edits: [{ type: 'set', ...record, record: json }], triggers });
 const value = plainValues.encode({ text: 'changed' });
 const duplicate = { ...record, record: '{"text":"taken"}' };
 const node = { name: 'a', role: 'node', prefixes: [], address: '' } as const;

@@ -1,0 +1,88 @@
+/** Imports whose file has tables that triggers write, too. */
+import { Readable } from 'node:stream';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { z } from 'zod';
+import { defineApp, table } from '../../../adapters/app/index.js';
+import { startApp } from '../../../adapters/app/node.js';
+import { AdminClient } from '../../../adapters/cli/app/admin-client.js';
+import type { ImportOptions } from '../../../adapters/cli/app/import.js';
+import { RecordImport } from '../../../adapters/cli/app/import.js';
+import { newFolder } from '../../app/served.js';
+import { freeAddresses } from '../../free-addresses.js';
+
+const cents = table(z.number());
+const { app, trigger } = defineApp({
+  user: z.string(),
+  tables: { orders: cents, totals: cents, users: cents, wallets: cents, accounts: cents },
+});
+const program = app({
+  revenue: trigger('orders', ({ db }, { before = 0, after = 0 }) =>
+    db.totals.set('all', (db.totals.get('all') ?? 0) + after - before),
+  ),
+  open: trigger('users', ({ db }, { key }) => db.wallets.set(key, 0)),
+  /** Adds the account `a.b` to `a`. */
+  rollUp: trigger('accounts', ({ db }, { key, before = 0, after = 0 }) => {
+    const [parent = '', child] = key.split('.');
+    if (child) db.accounts.set(parent, (db.accounts.get(parent) ?? 0) + after - before);
+  }),
+});
+
+const missing = { isMissingOnly: true, triggers: 'writes' } as const;
+
+async function start() {
+  const [listen = ''] = await freeAddresses(1);
+  const node = startApp(program, { listen, folder: newFolder(), onWarning: vi.fn() });
+  onTestFinished(node.stop);
+  await node.started;
+  const client = new AdminClient({ nodes: [listen], timeout: 30 });
+  /** Takes lines such as `orders/a=1`, and returns what the command would print. */
+  const load = async (lines: string, options: ImportOptions = {}) => {
+    const text = lines.replace(/(\w+)\/(\S+)=(\d+) ?/g, '{"table":"$1","key":"$2","record":$3}\n');
+    const job = new RecordImport(client, options);
+    const end = await job.run(Readable.from([Buffer.from(text)])).then(
+      () => job.summary,
+      (error: unknown) => `FAILS ${(error as Error).message}`,
+    );
+    return [...job.sender.report(await client.ask({ type: 'tables' })), end].join('\n');
+  };
+  return { node, load, total: () => node.read((db) => db.totals.get('all')) };
+}
+
+it.each([0, 600])('stops before it doubles a total, %i lines later, and again', async (gap) => {
+  const { load, total } = await start();
+  const between = Array.from({ length: gap }, (_, at) => `wallets/${at}=1 `).join('');
+  const file = `totals/all=300 ${between}orders/a=100 orders/b=200`;
+  for (const options of [missing, missing, {}]) {
+    expect(await load(file, options)).toMatch(
+      /^FAILS line \d+: orders\/a: .* change totals, .* --triggers none\nImported/,
+    );
+  }
+  expect(await load(file, { triggers: 'none' })).toMatch(
+    /^The triggers of orders \(revenue\) did not run.\nImported/,
+  );
+  expect(await total()).toBe(300);
+});
+
+it('goes on if the total has lost the records, too, or if the trigger changes nothing', async () => {
+  const { load, total } = await start();
+  await load('totals/old=5 totals/all=0');
+  expect(await load('totals/old=5 totals/all=300 orders/a=300', missing)).toContain('Imported 1');
+  expect(await load('totals/all=300 orders/free=0')).toBe('Imported 2 records');
+  expect(await total()).toBe(300);
+});
+
+it('names a line whose record a trigger of the import has made, and no other', async () => {
+  const { node, load } = await start();
+  await load('users/bob=1');
+  const file = 'users/ann=1 users/bob=1 users/cy=1 wallets/ann=701 wallets/bob=5 wallets/cy=0';
+  expect(await load(`${file} orders/a=1`, missing)).toMatch(
+    /FAILS left out 1 record, because of a trigger:\nline 4: wallets\/ann: .*\nImported 3 records/,
+  );
+  await load('wallets/ann=701');
+  expect(await node.read((db) => db.wallets.values())).toEqual([701, 0, 0]);
+});
+
+it('warns of a trigger that changes other records of its own table', async () => {
+  const { load } = await start();
+  expect(await load('accounts/a=700 accounts/a.b=700')).toContain('Warning: the file has accounts');
+});
