@@ -1,6 +1,6 @@
 /** What a hold does to running tasks, due timers and crons. See timeline.ts. */
 import type { ObservableInput } from 'rxjs';
-import { EMPTY, fromEvent, map, mergeMap, NEVER, Subject } from 'rxjs';
+import { EMPTY, fromEvent, map, mergeMap, NEVER, Subject, timer } from 'rxjs';
 import { it, vi } from 'vitest';
 import { z } from 'zod';
 import { editCall } from '../../adapters/app/admin/edits.js';
@@ -8,7 +8,7 @@ import type { Target } from '../../adapters/app/client/api.js';
 import { targetOf } from '../../adapters/app/client/api.js';
 import type { TaskContext, TaskOptions } from '../../adapters/app/index.js';
 import { cancelAllCall } from '../../adapters/app/leader/cancel-all.js';
-import { holdCall, resumeCall } from '../../adapters/app/leader/hold.js';
+import { byHold, holdCall, resumeCall } from '../../adapters/app/leader/hold.js';
 import { app, procedures, startJournal, task } from './journal.js';
 import { timeline } from './timeline.js';
 
@@ -139,5 +139,26 @@ it(
     act('----x----', cancelAll('mail'));
     see('-a-----c-', mailed$);
     see('-----t---', noted$);
+  }),
+);
+
+it(
+  'a leader does not warn of a hold that has ended later in its stored log',
+  timeline(1000, ({ act, see }) => {
+    const [applied$, warned$] = [new Subject<void>(), new Subject<string>()];
+    let hold: object | null = null;
+    const runtime = {
+      state: { store: { keys: { get: () => hold } } },
+      warn: () => warned$.next('w'),
+    };
+    // A read waits until the leader has applied all earlier entries.
+    const node = { tracker: { applied$ }, log: { read: () => timer(2000) } };
+    const apply = (marble: string) => {
+      hold = marble === 'h' ? {} : null;
+      applied$.next();
+    };
+    act('-hr--h--', apply);
+    see('--------', byHold(runtime as never, node as never, { free$: EMPTY, held$: EMPTY }));
+    see('-------w', warned$);
   }),
 );
