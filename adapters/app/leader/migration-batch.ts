@@ -223,8 +223,8 @@ export class MigrationStep {
 /** The digest of the name, the source text and the options of a migration. */
 export function codeOf({ migrations }: TableLayout, place: number): number {
   const [name, migrate] = migrations[place] ?? [];
-  const rules = migrate && rulesOf(migrate);
-  const parts = rules?.change === migrate ? [migrate] : Object.values(rules ?? {});
+  const { change, mayDelete, triggers } = migrate ? rulesOf(migrate) : {};
+  const parts = change === migrate ? [change] : [change, mayDelete, triggers];
   return digestOf(toBytes(keyOfText(String([name, ...parts]))));
 }
 
