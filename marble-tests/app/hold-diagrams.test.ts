@@ -9,7 +9,7 @@ import { targetOf } from '../../adapters/app/client/api.js';
 import type { TaskContext, TaskOptions } from '../../adapters/app/index.js';
 import { cancelAllCall } from '../../adapters/app/leader/cancel-all.js';
 import { byHold, holdCall, resumeCall } from '../../adapters/app/leader/hold.js';
-import { app, procedures, startJournal, task } from './journal.js';
+import { app, disksOf, procedures, startJournal, task } from './journal.js';
 import { timeline } from './timeline.js';
 
 type Work = (context: TaskContext<string>) => ObservableInput<unknown>;
@@ -17,7 +17,7 @@ type Work = (context: TaskContext<string>) => ObservableInput<unknown>;
 const hangsOnce: Work = ({ attempt }) => (attempt === 1 ? NEVER : EMPTY);
 
 /** `mailed$` and `aborted$` emit the letter of each attempt. */
-function start(work: Work = () => EMPTY, options: TaskOptions = {}) {
+function start(work: Work = () => EMPTY, options: TaskOptions = {}, nodes = {}) {
   vi.spyOn(console, 'warn').mockReturnValue();
   const attempt$ = new Subject<[AbortSignal, string]>();
   const mail = task(
@@ -28,7 +28,7 @@ function start(work: Work = () => EMPTY, options: TaskOptions = {}) {
     },
     options,
   );
-  const journal = startJournal({}, app({ ...procedures, mail }));
+  const journal = startJournal(nodes, app({ ...procedures, mail }));
   const call = (name: string, input: unknown) =>
     (targetOf(journal.cluster.node('b').command) as Target).calls.command(name, input);
   return {
@@ -98,19 +98,19 @@ it(
 );
 
 it(
-  'stops the work that is due while the hold is on its way to the disks',
+  'stops the work that becomes due while the hold is on its way to the disks',
   timeline(1000, ({ act, see }) => {
-    const { ann, brake, noted$, mailed$ } = start();
-    const inOneTurn = () =>
-      Promise.all([
-        ann.command.plan([{}, 'note', 't']),
-        ann.command.plan([{}, 'mail', 'm']),
-        brake('h'),
-      ]);
-    act('-x--', inOneTurn);
-    act('---r', brake);
-    see('---t', noted$);
-    see('---m', mailed$);
+    const { plan, brake, edit, noted$, mailed$ } = start(() => EMPTY, {}, disksOf(150));
+    const justBefore = () => timer(950).subscribe(() => void brake('h'));
+    act('-t-------', plan({ at: 4000 }));
+    act('-m-------', plan({ at: 4000 }, 'mail'));
+    act('-c-------', plan({ key: 'c', cron: '4 * * * * *' }));
+    act('---h-----', justBefore);
+    // Only a firing that has not happened can be skipped.
+    act('------s--', edit('skip', 'note/c'));
+    act('--------r', brake);
+    see('--------t', noted$);
+    see('--------m', mailed$);
   }),
 );
 

@@ -33,6 +33,7 @@ it('waits for an older member, even a stopped one, and reports when one has led'
   for (const id of ['b', 'a']) await rxraft(`transfer ${id}`);
   await add();
   expect(await status()).toContain('an older rxraft or do not answer (c)');
+  await expect(rxraft('hold')).rejects.toThrow('an older rxraft or do not answer (c)');
 
   third = start(current, 'c', c);
   await until('the trigger has begun', async () => (await status()).includes('"active"'));

@@ -8,9 +8,8 @@ import { keyOfText } from '../data/layout.js';
 import { isSameRow } from '../data/rows.js';
 import type { TriggerEffect } from '../data/trigger-effects.js';
 import { sumOfEffects } from '../data/trigger-effects.js';
-import { cursorKey, decodeCursor } from '../data/triggers.js';
 import type { Draft } from '../leader/draft.js';
-import { triggersIn } from '../leader/trigger-entries.js';
+import { isLeftToPass, triggersIn } from '../leader/trigger-entries.js';
 import { withTriggerMode } from '../leader/trigger-modes.js';
 import type { TriggerMode } from '../model/migration.js';
 import { plainValues } from '../model/users.js';
@@ -120,10 +119,7 @@ export class ImportPart {
     if (mode === 'all') return undefined;
     const passing = triggersIn(draft).find(
       (each) =>
-        each.table === table &&
-        each.pass === 'open' &&
-        !each.isRemoved &&
-        keyOfText(key) >= decodeCursor(draft.current(cursorKey(each))).next,
+        each.table === table && !each.isRemoved && isLeftToPass(draft, each, keyOfText(key)),
     );
     if (passing === undefined) return undefined;
     const cause = `the pass of the trigger ${passing.name} would ignore --triggers ${mode}`;

@@ -37,7 +37,11 @@ export function cancelSome(draft: Draft, { name, after }: CancelAll): Cancelled 
   const prefix = keyOfText(`${timersTable}/${name}/`);
   const start = after === undefined ? prefix : keyAfter(prefix + keyOfText(after));
   const records = draft.listSome({ ...withPrefix(prefix), start }, timersPerCall);
-  if (records.length === 0 && after === undefined) requireSchedulable(draft, name);
+  const isKnown = procedure?.kind === 'command' || procedure?.kind === 'task';
+  if (!isKnown && records.length === 0 && after === undefined) {
+    const text = `no timer, command or task has the name ${JSON.stringify(name)}`;
+    throw new AppError(codes.invalid, `${text}: rxraft status lists the pending work`);
+  }
   const timers = timersOf(draft);
   let count = 0;
   let next: string | undefined;
@@ -49,11 +53,4 @@ export function cancelSome(draft: Draft, { name, after }: CancelAll): Cancelled 
   }
   const isDeclared = after === undefined && procedure?.cron !== undefined;
   return { count, crons: records.length - count + Number(isDeclared), next };
-}
-
-function requireSchedulable({ state }: Draft, name: string): void {
-  const kind = procedureOf(state.triggers.app, name)?.kind;
-  if (kind === 'command' || kind === 'task') return;
-  const text = `no timer, command or task has the name ${JSON.stringify(name)}`;
-  throw new AppError(codes.invalid, `${text}: rxraft status lists the pending work`);
 }

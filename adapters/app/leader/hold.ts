@@ -2,11 +2,6 @@
  * While the data has the key `$hold`, no timer, task or cron of the app begins. `rxraft hold` and
  * `rxraft restore` write that key, and `rxraft resume` deletes it.
  *
- *     hold              ----h-------r----
- *     a running task    -aaa!-------aaa|-    is aborted, and repeated when its claim has ended
- *     a due timer       ------(due)-t----    waits
- *     a cron            --c---(c)(c)(cc)-    catches up, as after a stop of all nodes
- *
  * The leader stops the work when it applies the key. The jobs between the write and that moment
  * ask `isHeldIn`.
  */

@@ -1,11 +1,12 @@
 /** The leader's writes to the entries at `$triggers`. See data/triggers.ts. */
+import type { Key } from '../../store/index.js';
 import { withPrefix } from '../../store/index.js';
 import { ownKeys } from '../data/layout.js';
 import { AppError, codes } from '../wire/errors.js';
 import type { Draft } from './draft.js';
 import { plainValues } from '../model/users.js';
 import type { StoredTrigger, TriggerId } from '../data/triggers.js';
-import { decodeTriggers, findTrigger } from '../data/triggers.js';
+import { cursorKey, decodeCursor, decodeTriggers, findTrigger } from '../data/triggers.js';
 
 export const dismissCall = '$dismiss';
 
@@ -16,6 +17,13 @@ export type Dismissal = 'accepted' | 'removed' | 'unchanged';
 export function triggersIn(draft: Draft): readonly StoredTrigger[] {
   if (!draft.isPending(ownKeys.triggers)) return draft.state.triggers.stored;
   return decodeTriggers(draft.current(ownKeys.triggers));
+}
+
+/** Whether the trigger's pass has yet to reach the record. `cursor`: one that is not stored yet. */
+export function isLeftToPass(draft: Draft, trigger: StoredTrigger, id: Key, cursor?: Key): boolean {
+  if (trigger.pass !== 'open') return false;
+  const next = cursor ?? decodeCursor(draft.current(cursorKey(trigger))).next;
+  return id >= next;
 }
 
 /** Brings the names in line with this leader. It must come before the leader's other writes. */

@@ -25,10 +25,10 @@ import { rulesOf } from '../model/migration.js';
 import { synchronous } from '../model/schema.js';
 import { blame } from '../run/blame.js';
 import type { DeclaredTrigger, TriggerChange } from '../model/trigger.js';
-import { changeTrigger, triggersIn } from './trigger-entries.js';
+import { changeTrigger, isLeftToPass, triggersIn } from './trigger-entries.js';
 import { notedScheduling, noteWrites } from './trigger-modes.js';
 import type { StoredTrigger } from '../data/triggers.js';
-import { cursorKey, decodeCursor, findTrigger } from '../data/triggers.js';
+import { cursorKey, findTrigger } from '../data/triggers.js';
 
 /** The triggers of a command's own write have the depth 1. */
 const maxDepth = 32;
@@ -114,9 +114,11 @@ export class TriggerQueue {
   }
 
   private dueFor(table: string, id: Key): StoredTrigger[] {
-    return triggersIn(this.draft).filter(
-      (each) => each.table === table && !this.isLeftToPass(each, id),
-    );
+    const { draft, pass } = this;
+    return triggersIn(draft).filter((each) => {
+      if (each.table !== table) return false;
+      return !isLeftToPass(draft, each, id, pass?.key === cursorKey(each) ? pass.next : undefined);
+    });
   }
 
   private add(table: string, id: Key, change: Firing['change']): void {
@@ -134,13 +136,6 @@ export class TriggerQueue {
       draft,
       due.filter((each) => !findTrigger(declared, each)),
     );
-  }
-
-  private isLeftToPass(trigger: StoredTrigger, id: Key): boolean {
-    if (trigger.pass !== 'open') return false;
-    const key = cursorKey(trigger);
-    const { next } = this.pass?.key === key ? this.pass : decodeCursor(this.draft.current(key));
-    return id >= next;
   }
 
   private drain(migratedKey: Key | null): void {

@@ -5,7 +5,7 @@ export const triggers: readonly Mutant[] = [
   {
     name: 'a trigger sees a write beyond the cursor, and sees the record again in its pass',
     failure: 'E12',
-    file: 'adapters/app/leader/trigger-queue.ts',
+    file: 'adapters/app/leader/trigger-entries.ts',
     before: 'return id >= next;',
     after: 'return false;',
     scenario: { shop: 'deploys to all nodes at once' },
