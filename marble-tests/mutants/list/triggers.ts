@@ -14,7 +14,7 @@ export const triggers: readonly Mutant[] = [
     name: 'a trigger misses its own write to an earlier record of the same batch',
     failure: 'E9',
     file: 'adapters/app/leader/trigger-queue.ts',
-    before: 'this.pass?.key === key',
+    before: 'pass?.key === cursorKey(each)',
     after: 'false',
     scenario: { shop: 'deploys to all nodes at once' },
   },
