@@ -11,6 +11,7 @@ import {
   first,
   from,
   map,
+  of,
   pipe,
   share,
   shareReplay,
@@ -28,14 +29,18 @@ import { decodeAbout } from './about.js';
 import type { RunningMember } from './member.js';
 import { beginNewHistory } from './new-history.js';
 import type { Member, Room } from './options.js';
+import type { Runs } from './runs.js';
 import type { RoomView } from './view.js';
 
 export function roomOn<State, Command, Result, About>(
-  member: RunningMember<State, Command, Result>,
+  runs: Runs<State, Command, Result>,
 ): Room<State, Command, Result, About> {
-  const { identity, replica, ended$ } = member;
-  const { scheduler } = member.settings;
-  const view$ = member.view$.pipe(takeUntil(ended$));
+  type Run = RunningMember<State, Command, Result>;
+  const { ended$ } = runs;
+  const { scheduler } = runs.settings;
+  const ofEachRun = <T>(select: (run: Run) => Observable<T>): Observable<T> =>
+    runs.run$.pipe(switchMap(select), takeUntil(ended$));
+  const view$ = ofEachRun((run) => run.view$);
   const part = <Part>(select: (view: RoomView) => Part): Observable<Part> =>
     view$.pipe(
       map(select),
@@ -48,50 +53,67 @@ export function roomOn<State, Command, Result, About>(
   const request = <T>(answer: ObservableInput<T>): Promise<T> => {
     pending$.next(pending$.value + 1);
     const answer$ = from(answer).pipe(
-      tap({ error: (error: unknown) => explain(error, identity.history) }),
+      tap({ error: (error: unknown) => explain(error, runs.current.identity.history) }),
       finalize(() => pending$.next(pending$.value - 1)),
     );
     return observablePromise(answer$, scheduler);
   };
 
-  const whileOpen = pipe(
-    takeUntil(ended$),
-    throwIfEmpty(() => new OutcomeUnknown('the room has ended: await the call, then unsubscribe')),
-    map(() => undefined),
-  );
-  const left$ = pending$.pipe(
-    first((count) => count === 0),
-    switchMap(() => leave(member)),
-    whileOpen,
-    tap({ complete: () => member.subscriber.complete() }),
+  const until = (end$: Observable<unknown>) =>
+    pipe(
+      takeUntil(end$),
+      throwIfEmpty(
+        () => new OutcomeUnknown('the room has ended: await the call, then unsubscribe'),
+      ),
+      map(() => undefined),
+    );
+  const inThisRun = (work: (run: Run) => Observable<unknown>): Observable<undefined> =>
+    defer(() => work(runs.current).pipe(until(runs.current.ended$)));
+  const left$ = inThisRun((run) =>
+    pending$.pipe(
+      first((count) => count === 0),
+      switchMap(() => leave(run)),
+    ),
+  ).pipe(
+    tap({ complete: () => runs.subscriber.complete() }),
     shareReplay({ bufferSize: 1, refCount: true }),
   );
   // Calls that overlap must not begin two histories.
-  const alone$ = beginNewHistory(member).pipe(whileOpen, share());
+  const alone$ = inThisRun(beginNewHistory).pipe(share());
+  const rejoined$ = defer(() => rejoin(runs)).pipe(until(ended$), share());
 
   return {
-    id: identity.id,
-    // A newcomer must not show the initial state, as if the room were empty.
-    state$: view$.pipe(
-      filter(({ status }) => status.phase === 'ready' || member.node.stored.commit > 0),
-      take(1),
-      switchMap(() => replica.state$),
-      // Only the room's Observable errors, so that one `retry` is enough.
-      catchError(() => EMPTY),
-      takeUntil(ended$),
+    get id() {
+      return runs.current.identity.id;
+    },
+    state$: ofEachRun(({ view$, node, replica }) =>
+      view$.pipe(
+        // A newcomer must not show the initial state, as if the room were empty.
+        filter(({ status }) => status.phase === 'ready' || node.stored.commit > 0),
+        take(1),
+        switchMap(() => replica.state$),
+        // Only the room's Observable errors, so that one `retry` is enough.
+        catchError(() => EMPTY),
+      ),
     ),
+    applied$: ofEachRun(({ machine }) => machine.applied$),
+    action$: ofEachRun(({ action$ }) => action$),
     members$: part(({ members }) => members).pipe(map(decoded)),
     status$: part(({ status }) => status).pipe(
       map((status) => ({ ...status, waitingFor: decoded(status.waitingFor) })),
     ),
-    dispatch: (command, how) => request(replica.dispatch(command, how)),
+    dispatch: (command, how) => request(runs.current.replica.dispatch(command, how)),
     dispatch$: (command, how) => {
-      const answer$ = replica.dispatch$(command, how);
-      return defer(() => request(answer$));
+      const run = runs.current;
+      const answer$ = run.replica.dispatch$(command, how);
+      return defer(() =>
+        request(run === runs.current ? answer$ : runs.current.replica.dispatch$(command, how)),
+      );
     },
-    read: (selector, how) => request(replica.read(selector, how)),
+    read: (selector, how) => request(runs.current.replica.read(selector, how)),
     leave: () => observablePromise(left$, scheduler),
     continueAlone: () => observablePromise(alone$, scheduler),
+    rejoin: () => observablePromise(rejoined$, scheduler),
   };
 }
 
@@ -113,15 +135,39 @@ function leave<State, Command, Result>(
   const isLast = (): boolean =>
     member.isOnlyVoter &&
     [...presence.online].every(
-      ([id, { isLeaving }]) => isLeaving && (id === node.id || !node.replicated.notes.has(id)),
+      ([id, { isLeaving, mayVote }]) =>
+        mayVote === false || (isLeaving && (id === node.id || !node.replicated.notes.has(id))),
     );
+  const isOut = (view: RoomView): boolean =>
+    view.othersIfOutside !== null ||
+    view.isReturning ||
+    (!member.mayVote && view.status.phase === 'waiting');
   const late$ = throwError(
     () => new NotApplied('the others did not take over in time: try again, or unsubscribe'),
   );
   member.setLeaving(true);
   return member.view$.pipe(
-    first((view) => view.othersIfOutside !== null || identity.history === null || isLast()),
+    first((view) => isOut(view) || identity.history === null || isLast()),
     timeout({ first: timeoutMs, scheduler, with: () => late$ }),
     tap({ error: () => member.setLeaving(false) }),
+    // The last member has the newest data, and must not give it up when it returns.
+    switchMap((view) => (isOut(view) && identity.history ? member.identified.saveLeft$ : of(null))),
+  );
+}
+
+/** Emits when the member is ready in the rival's room. */
+function rejoin<State, Command, Result>(runs: Runs<State, Command, Result>): Observable<unknown> {
+  const { timeoutMs, scheduler } = runs.settings;
+  if (runs.current.identified.store.erase === undefined) {
+    throw new NotApplied('this store has no function erase: open the room with an empty store');
+  }
+  const text =
+    'no leader of another room of this name has added this member, so it keeps its data: see ' +
+    'hasRival in status$. If that room has no leader, its members can rejoin or continue alone';
+  return runs.changeSides$.pipe(
+    timeout({ first: timeoutMs, scheduler, with: () => throwError(() => new NotApplied(text)) }),
+    switchMap(({ id }) => runs.run$.pipe(first(({ identity }) => identity.id === id))),
+    switchMap(({ view$ }) => view$),
+    first(({ status }) => status.phase === 'ready'),
   );
 }

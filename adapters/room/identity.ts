@@ -3,9 +3,11 @@
  * them, they are durable before the member acknowledges anything, and they are lost with the log.
  *
  *     votedFor: "room1 NAME ID HISTORY VOTE"      NAME is a checksum, and VOTE may be empty
+ *     votedFor: "room1 NAME ID HISTORY VOTE L"    the member has left
  */
-import { map, pipe } from 'rxjs';
-import type { HardState } from '../../lib/action.js';
+import type { Observable } from 'rxjs';
+import { AsyncSubject, defer, filter, map, mergeWith, Subject, tap } from 'rxjs';
+import type { HardState, StorageAction } from '../../lib/action.js';
 import type { NodeId } from '../../lib/position.js';
 import { crc32 } from '../codec/checksum.js';
 import { randomHex } from '../rpc/history.js';
@@ -16,7 +18,19 @@ export interface Identity {
   readonly id: NodeId;
   /** The random name of one founding. Null until a leader has added this member. */
   history: string | null;
+  /** The member has left, and has not got any entry since. So no room needs its data. */
+  hasLeft: boolean;
 }
+
+export interface IdentifiedStore {
+  readonly identity: Identity;
+  /** The store as the node sees it. */
+  readonly store: RoomStore;
+  /** Saves that the member has left, as the last write of this run. Emits when that is durable. */
+  readonly saveLeft$: Observable<unknown>;
+}
+
+type Write = StorageAction<Uint8Array, Uint8Array>;
 
 /** Three of them fit into the 64 characters of a vote. */
 export function randomId(): string {
@@ -25,11 +39,15 @@ export function randomId(): string {
 
 export const idPattern = /^[0-9a-f]{14}$/;
 
-/** Returns the store as the node sees it. Throws a StoreError if it has data of something else. */
+/**
+ * `newcomer`: the identity for an empty store. Throws a StoreError if the store has data of
+ * something else.
+ */
 export function identify(
   store: RoomStore,
   name: string,
-): { readonly identity: Identity; readonly store: RoomStore } {
+  newcomer: Pick<Identity, 'id' | 'history'> = { id: randomId(), history: null },
+): IdentifiedStore {
   const { currentTerm, votedFor, snapshot, entries } = store.recovered;
   const prefix = `room1 ${crc32(new TextEncoder().encode(name))} `;
   const hasData = currentTerm > 0 || votedFor !== null || snapshot !== null || entries?.length;
@@ -37,22 +55,54 @@ export function identify(
     const text = 'its store has the data of another room or node: give it a store of its own';
     throw new StoreError('foreign', `room ${JSON.stringify(name)}`, text);
   }
-  const [id = randomId(), history = null, vote] = votedFor?.slice(prefix.length).split(' ') ?? [];
-  const identity: Identity = { id, history };
+  const [id = newcomer.id, history = newcomer.history, vote, mark] =
+    votedFor?.slice(prefix.length).split(' ') ?? [];
+  // A store without `erase` can't change its history.
+  const identity: Identity = { id, history, hasLeft: mark === 'L' && store.erase !== undefined };
   const recovered = { ...store.recovered, votedFor: vote || null };
   let hardState: HardState = recovered;
   // The first write is always a copy, because the store would refuse the core's shorter vote.
-  let savedHistory: string | null | undefined;
-  const storage: RoomStore['storage'] = pipe(
-    map((action) => {
-      // No entry of a history is written before its name.
-      if (action.hardState === null && savedHistory === identity.history) return action;
-      hardState = action.hardState ?? hardState;
-      savedHistory = identity.history;
-      const text = prefix + [id, savedHistory, hardState.votedFor].join(' ');
-      return { ...action, hardState: { currentTerm: hardState.currentTerm, votedFor: text } };
-    }),
-    store.storage,
-  );
-  return { identity, store: { ...store, recovered, storage, close: () => store.close() } };
+  let saved: string | undefined;
+  let sequence = 0;
+  const withIdentity = (write: Write): Write => {
+    sequence = write.sequence;
+    hardState = write.hardState ?? hardState;
+    if (write.entries !== null || write.snapshot !== null) identity.hasLeft = false;
+    const fields = [id, identity.history, hardState.votedFor, ...(identity.hasLeft ? ['L'] : [])];
+    const text = prefix + fields.join(' ');
+    // No entry of a history is written before its name.
+    if (write.hardState === null && text === saved) return write;
+    saved = text;
+    return { ...write, hardState: { currentTerm: hardState.currentTerm, votedFor: text } };
+  };
+
+  const lastWrite$ = new Subject<Write>();
+  const left$ = new AsyncSubject<null>();
+  let lastSequence = Infinity;
+  const saveLeft$ = defer(() => {
+    identity.hasLeft = true;
+    const empty = { type: 'persist', hardState: null, entries: null, snapshot: null } as const;
+    if (lastSequence === Infinity) {
+      lastSequence = sequence + 1;
+      lastWrite$.next({ ...empty, sequence: lastSequence });
+    }
+    return left$;
+  });
+  const storage: RoomStore['storage'] = (write$) =>
+    write$.pipe(
+      filter(() => lastSequence === Infinity),
+      tap({ complete: () => lastWrite$.complete() }),
+      mergeWith(lastWrite$),
+      map(withIdentity),
+      store.storage,
+      // The core must not take the last write for its own next one.
+      filter((persisted) => {
+        if (persisted.sequence < lastSequence) return true;
+        left$.next(null);
+        left$.complete();
+        return false;
+      }),
+    );
+  const identified = { ...store, recovered, storage, close: () => store.close() };
+  return { identity, store: identified, saveLeft$ };
 }

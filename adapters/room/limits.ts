@@ -11,11 +11,14 @@ export const maxAboutBytes = 1024;
 /** A newcomer gets the log if the leader still has it, so a room keeps little of it. */
 export const logBytes = 256 << 10;
 
-/** Each member announces itself once per tick. A frozen page counts its pause as one tick. */
+/** Each member sends at least one frame per tick. A frozen page counts its pause as one tick. */
 export const tickMs = 1000;
 
 /** A member that is silent for more ticks is offline, and a learner takes its vote. */
 export const offlineTicks = 3;
+
+/** In an idle room, a member repeats its announcement after this many ticks. */
+export const idleTicks = 20;
 
 /** A learner gets a vote only if it has applied what the leader had this many ticks ago. */
 export const lagTicks = 3;
@@ -28,6 +31,9 @@ export const electionTimes = {
   heartbeatMs: 200,
   electionTimeoutMs: { minimum: 1500, jitter: 1000 },
 } as const;
+
+/** Below a tick, so that the replies show that the members are online. */
+export const idleHeartbeatMs = 800;
 
 /** A request outlasts an election with a split vote. */
 export const defaultTimeoutMs = 10_000;

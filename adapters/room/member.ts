@@ -1,9 +1,10 @@
 /** One run of a member: a `customReplica` with the id, the channel and the membership of a room. */
-import type { Observable, SchedulerLike, Subscriber } from 'rxjs';
+import type { Observable, SchedulerLike } from 'rxjs';
 import {
   auditTime,
   distinctUntilChanged,
   filter,
+  ignoreElements,
   map,
   merge,
   observeOn,
@@ -12,25 +13,31 @@ import {
   Subject,
   timer,
 } from 'rxjs';
+import type { Action } from '../../lib/action.js';
 import type { ClusterConfig } from '../../lib/cluster-config.js';
-import { sameIds, uniqueNodes } from '../../lib/cluster-config.js';
+import { isVoter, sameIds, uniqueNodes } from '../../lib/cluster-config.js';
 import { ConfigError } from '../../lib/config.js';
 import type { Input } from '../../lib/input.js';
-import { clock } from '../clock/clock.js';
+import type { NodeId } from '../../lib/position.js';
+import { hasQuorum } from '../../lib/quorum.js';
+import { ofType, shareNode } from '../../lib/selectors.js';
 import { fingerprintOf } from '../codec/fingerprint.js';
 import { byteCodec } from '../codec/values.js';
 import { Overloaded } from '../errors.js';
 import { channelNetwork } from '../network/channel/channel-network.js';
+import type { Link } from '../network/channel/link.js';
 import type { NetworkEvent } from '../network/network.js';
 import type { Replica } from '../reducer/options.js';
 import { startCustomReplica } from '../reducer/start-custom.js';
 import { onEach } from '../replica/duties/duty.js';
 import type { OwnView } from '../replica/duties/own-view.js';
-import type { Identity } from './identity.js';
-import { identify, randomId } from './identity.js';
-import { electionTimes, logBytes, maxMembers, tickMs } from './limits.js';
+import { ReportingMachine } from './applied.js';
+import type { IdentifiedStore, Identity } from './identity.js';
+import { randomId } from './identity.js';
+import { idleClock } from './idle-clock.js';
+import { logBytes, maxMembers, tickMs } from './limits.js';
 import { isSettled, manageMembers } from './membership.js';
-import type { RoomOptions, RoomStore } from './options.js';
+import type { RoomOptions } from './options.js';
 import type { Announcement, Program } from './presence.js';
 import { Presence, startsElsewhere } from './presence.js';
 import type { RoomView } from './view.js';
@@ -55,41 +62,45 @@ export class RunningMember<State, Command, Result> {
   readonly view$ = new ReplaySubject<RoomView>(1);
   /** Further inputs for the core. */
   readonly input$ = new Subject<Input<never, never>>();
-  /** Emits when the subscription has ended. */
+  /** Emits when this run has ended. Emitting ends it. */
   readonly ended$ = new ReplaySubject<void>(1);
   /** `startCustomReplica` passes it to the duty, before it opens the network. */
   node!: OwnView;
+  action$!: Observable<Action>;
   private readonly program: Program;
   private isLeaving = false;
   private lacksMajority = false;
   private settled: ClusterConfig | undefined;
+  /** The members that have sent a message since the last timeout. */
+  private readonly senders = new Set<NodeId>();
   private readonly warnings = new Set<string>();
 
-  /** Runs as long as the subscriber. Throws a ConfigError or a StoreError. */
+  /** Runs until `ended$` emits. Throws a ConfigError or a StoreError. */
   constructor(
     readonly settings: Settings<State, Command, Result>,
-    opened: RoomStore,
-    readonly subscriber: Subscriber<never>,
+    readonly identified: IdentifiedStore,
+    private readonly link: Link,
+    private readonly onError: (error: unknown) => void,
   ) {
     const { name, scheduler, create = false, version = 1 } = settings;
-    const { identity, store } = identify(opened, name);
+    const { identity, store } = identified;
     const { id } = (this.identity = identity);
     const isFounder = create && identity.history === null;
     if (isFounder) identity.history = randomId();
     this.program = { version, initial: fingerprintOf(settings.initialState) };
     this.presence = new Presence(name, identity, () => this.announcement());
-    this.replica = startCustomReplica({
+    const options: Parameters<typeof startCustomReplica<State, Command, Result>>[0] = {
       ...settings,
       id,
       store,
       initialVoters: isFounder ? [id] : [],
       snapshotEvery: settings.snapshotEvery ?? { entries: 1000, bytes: logBytes },
-      clock: settings.clock ?? clock({ ...electionTimes, scheduler }),
+      clock: settings.clock ?? idleClock(() => this.isIdle, scheduler),
       network: channelNetwork({
         id,
         scheduler,
         cluster: name,
-        channels: this.presence.around(settings.channels),
+        channels: this.presence.around(link.channel$),
         commands: byteCodec,
         snapshots: byteCodec,
         probeMs: { minimum: tickMs, maximum: tickMs },
@@ -101,9 +112,19 @@ export class RunningMember<State, Command, Result> {
         input$: this.input$,
         crash$: this.ended$,
       },
-    });
-    this.replica.status$.subscribe({ error: (error: unknown) => subscriber.error(error) });
-    subscriber.add(() => this.ended$.next());
+    };
+    this.replica = startCustomReplica(options, ReportingMachine);
+    this.replica.status$.subscribe({ error: onError });
+  }
+
+  get machine(): ReportingMachine<State, Command, Result> {
+    return this.node.machine as ReportingMachine<State, Command, Result>;
+  }
+
+  /** The founder has a vote, whatever its option says. */
+  get mayVote(): boolean {
+    const { id, tracker } = this.node;
+    return this.settings.mayVote !== false || isVoter(tracker.current.config, id);
   }
 
   get isOnlyVoter(): boolean {
@@ -112,7 +133,7 @@ export class RunningMember<State, Command, Result> {
   }
 
   get view(): RoomView {
-    return viewOf(this.node, this.presence, this.settled);
+    return viewOf(this.node, this.presence, this.identity.hasLeft, this.settled);
   }
 
   setLeaving(isLeaving: boolean): void {
@@ -121,8 +142,16 @@ export class RunningMember<State, Command, Result> {
     this.presence.changed$.next();
   }
 
+  /** A leader that gets no answers must go on counting heartbeats, to step down in time. */
+  private get isIdle(): boolean {
+    const { id, tracker } = this.node;
+    const hasAnswered = (each: NodeId): boolean => each === id || this.senders.has(each);
+    return this.presence.isIdle && hasQuorum(tracker.current.config, hasAnswered);
+  }
+
   private run(node: OwnView): Observable<never> {
     this.node = node;
+    this.action$ = node.action$.pipe(shareNode());
     const { presence, program } = this;
     const { tracker, stored, scheduler: upkeep } = node;
     // A hidden tab delays a timer by a minute if another timer has set it.
@@ -140,6 +169,10 @@ export class RunningMember<State, Command, Result> {
     const loaded$ = change$.pipe(filter(() => tracker.current.appliedIndex >= stored.commit));
     return merge(
       onEach(tracker.config$.pipe(filter(isSettled)), ({ config }) => (this.settled = config)),
+      this.action$.pipe(ignoreElements()),
+      onEach(this.link.isConnected$, (isConnected) => presence.onLink(isConnected)),
+      onEach(tracker.sender$, (sender) => this.senders.add(sender)),
+      onEach(node.input$.pipe(ofType('timedOut')), () => this.senders.clear()),
       onEach(tick$, () => presence.onTick()),
       onEach(news$, () => presence.announce()),
       onEach(loaded$, () => this.onView(this.view)),
@@ -156,7 +189,9 @@ export class RunningMember<State, Command, Result> {
       isLeaving: this.isLeaving,
       isLeader,
       lacksMajority: this.lacksMajority,
-      appliedIndex: current.appliedIndex,
+      appliedIndex: isLeader || this.settings.mayVote !== false ? current.appliedIndex : 0,
+      ...(!this.mayVote && { mayVote: false }),
+      ...(this.identity.hasLeft && { hasLeft: true }),
       lastPosition: { ...this.node.lastPosition() },
       members: isLeader && isSettled(config$.value) ? uniqueNodes(current.config) : null,
     };
@@ -173,14 +208,14 @@ export class RunningMember<State, Command, Result> {
     if (hasRival) {
       this.warn(
         'another room has the same name, after a second create or a continueAlone. The rooms ' +
-          'refuse each other. To change sides, use a new database, and leave out create',
+          'refuse each other. To change sides, call rejoin()',
       );
     }
     const refusal = this.refusalIn(view);
     if (refusal === null) return this.view$.next(view);
     // Otherwise the leader would keep a place for this ended member.
     this.setLeaving(true);
-    this.subscriber.error(refusal);
+    this.onError(refusal);
   }
 
   private refusalIn({ othersIfOutside }: RoomView): Error | null {

@@ -65,6 +65,8 @@ function nextStep(
   const { config, index } = tracker.config$.value;
   if (!isSettled(tracker.config$.value) || log.appliedIndex < index) return null;
   if (node.inherited() !== 'nothing') return null;
+  // Two leaders that added each other would both give up their data.
+  if (presence.isApplying) return null;
   const { notes } = node.replicated;
   const { online } = presence;
   // After an outage, an election can end before the first announcements arrive.

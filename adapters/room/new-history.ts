@@ -24,14 +24,7 @@ export function beginNewHistory<State, Command, Result>(
     take(1),
     switchMap(() => {
       const { node } = member;
-      const { canContinueAlone, waitingFor } = member.view.status;
-      if (!canContinueAlone) {
-        throw new NotApplied(
-          waitingFor.length === 0
-            ? 'the room waits for no member: see canContinueAlone in status$'
-            : 'an online member has newer data: let that member continue',
-        );
-      }
+      if (!member.view.status.canContinueAlone) throw new NotApplied(refusalOf(member));
       identity.history = randomId();
       // The core first handles the frames that have arrived. One of them may outdate the first try.
       const try$ = timer(0, tickMs, node.scheduler).pipe(
@@ -44,6 +37,20 @@ export function beginNewHistory<State, Command, Result>(
     }),
     first(({ status }) => status.role === 'leader' && member.isOnlyVoter),
   );
+}
+
+function refusalOf<State, Command, Result>({
+  view,
+  presence,
+  mayVote,
+}: RunningMember<State, Command, Result>): string {
+  if (view.status.waitingFor.length === 0) {
+    return 'the room waits for no member: see canContinueAlone in status$';
+  }
+  if (!mayVote) return 'this member has mayVote: false: wait for a member that may vote';
+  return presence.isConnectionSettled
+    ? 'an online member has newer data: let that member continue'
+    : 'the others may be online: try again when this page has reached the relay for three seconds';
 }
 
 function takeOver({ id, tracker, lastPosition }: NodeView): AppendEntriesCall<never> {

@@ -1,6 +1,6 @@
 /** The interface of a room, and its options. */
 import type { Observable, SchedulerLike } from 'rxjs';
-import type { Role } from '../../lib/action.js';
+import type { Action, Role } from '../../lib/action.js';
 import type { Adapters } from '../../lib/loop.js';
 import type { NodeId } from '../../lib/position.js';
 import type { PeerChannel } from '../network/channel/options.js';
@@ -21,6 +21,11 @@ export interface RoomOptions<State, Command, Result, About = undefined> extends 
   readonly channels: Observable<PeerChannel>;
   /** Founds the room if the store is empty. Set it for one member only. Default false. */
   readonly create?: boolean | undefined;
+  /**
+   * False: this member joins as a learner, and never gets a vote, so its absence never stops the
+   * room. The founder has the first vote in any case, and keeps it after a reload. Default true.
+   */
+  readonly mayVote?: boolean | undefined;
   /** What the others see of this member in `members$`: plain data of at most 1 KiB. */
   readonly about?: About;
   /** The name of this member's IndexedDB database. Default: `room ` and the name of the room. */
@@ -34,7 +39,10 @@ export interface RoomOptions<State, Command, Result, About = undefined> extends 
   readonly timeoutMs?: number;
   /** When to take a snapshot. Default: after 1,000 entries, or 256 KiB of commands. */
   readonly snapshotEvery?: SnapshotPolicy;
-  /** Default: a heartbeat each 200 ms, and an election after 1.5 to 2.5 seconds of silence. */
+  /**
+   * Default: a heartbeat each 200 ms, or each 800 ms while the room is idle, and an election after
+   * 1.5 to 2.5 seconds of silence.
+   */
   readonly clock?: Adapters['clock'];
   /** Default: the event loop, or virtual time in a marble diagram. */
   readonly scheduler?: SchedulerLike;
@@ -59,21 +67,64 @@ export interface RoomStatus<About = undefined> {
   readonly leaderId: NodeId | null;
   /** The offline voters, if they leave no majority. Empty for the first three seconds. */
   readonly waitingFor: readonly Member<About>[];
-  /** The majority is missing, and no online member has newer data than this one. */
+  /**
+   * The majority is missing, this member has reached the relay for three seconds, and no online
+   * member that may vote has newer data. Always false for a guest with `mayVote: false`.
+   */
   readonly canContinueAlone: boolean;
   /** Another room of this name is online, after a second `create` or a `continueAlone`. */
   readonly hasRival: boolean;
+  /** This member reaches the relay. Always true on a channel without one. */
+  readonly isConnected: boolean;
+  /** An online member has a higher `version` of the reducer, which waits for this page. */
+  readonly shouldReload: boolean;
 }
+
+/** A command that a member has applied, or a jump over commands that it did not get one by one. */
+export type Applied<State, Command, Result> =
+  | {
+      readonly command: Command;
+      readonly result: Result;
+      /** The state after this command. */
+      readonly state: State;
+      readonly isSnapshot?: undefined;
+    }
+  | {
+      readonly isSnapshot: true;
+      /** It replaces the state before. */
+      readonly state: State;
+      readonly command?: undefined;
+      readonly result?: undefined;
+    };
 
 /** One member's view of a room. Its streams complete with the subscription to the room. */
 export interface Room<State, Command, Result, About = undefined> extends Pick<
   Replica<State, Command, Result>,
   'dispatch' | 'dispatch$' | 'read'
 > {
-  /** The id of this member. It lasts as long as the store. */
+  /** The id of this member. It lasts as long as the store, or until the member rejoins. */
   readonly id: NodeId;
-  /** The state now, and each later one. It begins with the stored state, or after the join. */
+  /**
+   * The state now, and after each batch of commands. It begins with the stored state, or after the
+   * join.
+   */
   readonly state$: Observable<State>;
+  /**
+   * Each command that this member applies from now on, in order. A command that throws has no
+   * effect, and is left out. If the member gets a snapshot instead of commands, as after a long
+   * absence or `rejoin`, one value with `isSnapshot` stands for them.
+   *
+   *     game.applied$.subscribe((each) => (each.isSnapshot ? draw(each.state) : animate(each)));
+   */
+  readonly applied$: Observable<Applied<State, Command, Result>>;
+  /**
+   * The actions of this member's operator. As with `shareNode`, a late subscriber first gets the
+   * current role, members and commit index. An entry holds a batch of encoded commands, so use
+   * `applied$` for those.
+   *
+   *     game.action$.pipe(selectRole()).subscribe(console.log);
+   */
+  readonly action$: Observable<Action>;
   /** The members now, in the order in which they joined, and after each change. */
   readonly members$: Observable<readonly Member<About>[]>;
   /** The status now, and after each change. */
@@ -88,10 +139,19 @@ export interface Room<State, Command, Result, About = undefined> extends Pick<
   readonly leave: () => Promise<void>;
   /**
    * Begins a new history from this member's store, with this member as the only one. It lacks the
-   * commands that only absent members have. The others need an empty store to join it. Rejects with
+   * commands that only absent members have. The others join it with `rejoin`. Rejects with
    * NotApplied unless the status has `canContinueAlone`.
    *
    *     if (confirm('Go on without the others?')) await game.continueAlone();
    */
   readonly continueAlone: () => Promise<void>;
+  /**
+   * Gives up this member's history, and joins the rival room as a newcomer with a new `id`. The
+   * streams go on with that room, and the promise resolves when the phase is `ready`. The store is
+   * emptied only after the rival's leader has added the newcomer. If that does not happen within
+   * `timeoutMs`, it rejects with NotApplied, and the member stays.
+   *
+   *     if (status.hasRival && confirm('Give up your game, and join theirs?')) await game.rejoin();
+   */
+  readonly rejoin: () => Promise<void>;
 }

@@ -3,17 +3,24 @@
  * frame, and drops the frames of other histories. Members also send announcements through it, with
  * which they ask to join or to leave.
  */
-import type { Observable } from 'rxjs';
-import { map, Subject } from 'rxjs';
+import { map, Observable, Subject } from 'rxjs';
 import * as v from 'valibot';
 import { ConfigError } from '../../lib/config.js';
 import type { NodeId } from '../../lib/position.js';
+import { origin } from '../../lib/position.js';
 import { frameVersion } from '../network/channel/frames.js';
 import type { Channel, Listener, PeerChannel } from '../network/channel/options.js';
 import { isAbout } from './about.js';
 import type { Identity } from './identity.js';
 import { idPattern } from './identity.js';
-import { awayTicks, lagTicks, maxAboutBytes, maxMembers, offlineTicks } from './limits.js';
+import {
+  awayTicks,
+  idleTicks,
+  lagTicks,
+  maxAboutBytes,
+  maxMembers,
+  offlineTicks,
+} from './limits.js';
 
 const id = v.pipe(
   v.string(),
@@ -25,7 +32,12 @@ const announcementSchema = v.looseObject({
   isLeaving: v.boolean(),
   isLeader: v.boolean(),
   lacksMajority: v.boolean(),
+  /** A leader gives no vote to a member that announces 0. */
   appliedIndex: v.number(),
+  /** Missing counts as true. */
+  mayVote: v.optional(v.boolean()),
+  /** It has left, and so is no rival: it changes sides by itself. */
+  hasLeft: v.optional(v.boolean()),
   lastPosition: v.looseObject({ term: v.number(), index: v.number() }),
   /** The newest version of its reducer, and the fingerprint of its `initialState`. */
   version: v.number(),
@@ -49,6 +61,12 @@ interface Peer {
   readonly seenAt: number;
 }
 
+/** A new id for this member, in another history. */
+export interface Newcomer {
+  readonly id: NodeId;
+  readonly history: string;
+}
+
 /** Leaves room for pages that are refused, or belong to another history. */
 const maxPeers = 8 * maxMembers;
 
@@ -59,6 +77,12 @@ export class Presence {
   private ticks = 0;
   /** The applied index of this member at the last ticks, the oldest first. */
   private applied: readonly number[] = [];
+  /** The tick at which the link was made. Null while it is down. */
+  private connectedAt: number | null = null;
+  /** The last announcement and the online peers, and the tick at which either has changed. */
+  private news = { text: '', at: 0 };
+  private hasSent = false;
+  private application: { readonly as: Newcomer; readonly onAdded: () => void } | null = null;
   private channel: Channel | undefined;
   private toNode: Listener | undefined;
 
@@ -82,10 +106,45 @@ export class Presence {
     return this.ticks >= offlineTicks;
   }
 
+  /** For some ticks, nothing has changed: the log, the role, or who is online. */
+  get isIdle(): boolean {
+    return this.ticks - this.news.at >= offlineTicks && this.newsText === this.news.text;
+  }
+
+  get isConnected(): boolean {
+    return this.connectedAt !== null;
+  }
+
+  /** After a restart of the relay, the other members also need time to connect again. */
+  get isConnectionSettled(): boolean {
+    return this.connectedAt !== null && this.ticks - this.connectedAt >= offlineTicks;
+  }
+
   get hasRival(): boolean {
-    return [...this.peers.values()].some(
-      (peer) => this.isRecent(peer) && this.isRival(peer.history),
-    );
+    return this.rivals.length > 0;
+  }
+
+  /** Another history whose leader is online, or null. */
+  get ledRival(): string | null {
+    return this.rivals.find(({ announcement }) => announcement.isLeader)?.history ?? null;
+  }
+
+  get isApplying(): boolean {
+    return this.application !== null;
+  }
+
+  /** Also announces this member as that newcomer. Emits when a leader has added the newcomer. */
+  applyAs(newcomer: Newcomer): Observable<Newcomer> {
+    return new Observable((subscriber) => {
+      this.application = { as: newcomer, onAdded: () => subscriber.next(newcomer) };
+      this.announce();
+      return () => (this.application = null);
+    });
+  }
+
+  onLink(isConnected: boolean): void {
+    this.connectedAt = isConnected ? (this.connectedAt ?? this.ticks) : null;
+    this.changed$.next();
   }
 
   /** Whether the member has been silent for long, or has gone to another history. */
@@ -100,12 +159,13 @@ export class Presence {
   }
 
   announce(): void {
-    const envelope = { cluster: this.name, from: this.identity.id, type: 'announcement' };
-    try {
-      this.channel?.postMessage({ ...envelope, ...this.own() });
-    } catch {
-      // The connection is lost. The next one begins with an announcement.
-    }
+    const { id, history } = this.identity;
+    const own = this.own();
+    this.post(id, history, own);
+    if (this.application === null) return;
+    const { as } = this.application;
+    const empty = { appliedIndex: 0, lastPosition: { ...origin }, members: null };
+    this.post(as.id, as.history, { ...own, ...empty, isLeader: false, lacksMajority: false });
   }
 
   onTick(): void {
@@ -118,7 +178,7 @@ export class Presence {
       const hello = { rxraft: frameVersion, cluster: this.name, from, to: [], type: 'hello' };
       this.toNode?.({ data: hello });
     }
-    this.announce();
+    if (this.isAnnouncementDue()) this.announce();
     this.changed$.next();
   }
 
@@ -132,11 +192,41 @@ export class Presence {
     );
   }
 
+  /**
+   * Each frame shows that its sender is online. So a member that sends others repeats only news,
+   * for a few ticks, because a frame may be lost.
+   */
+  private isAnnouncementDue(): boolean {
+    const text = this.newsText;
+    if (text !== this.news.text) this.news = { text, at: this.ticks };
+    const isSilent = !this.hasSent;
+    this.hasSent = false;
+    const isRepeated = (this.ticks - this.news.at) % idleTicks === 0;
+    return isSilent || isRepeated || this.isApplying || !this.isIdle;
+  }
+
+  private get newsText(): string {
+    const online = [...this.peers].filter(([, peer]) => this.isRecent(peer)).map(([id]) => id);
+    return JSON.stringify([this.own(), online]);
+  }
+
+  private post(from: NodeId, history: string | null, announcement: Announcement): void {
+    const envelope = { cluster: this.name, from, history, type: 'announcement' };
+    try {
+      this.channel?.postMessage({ ...envelope, ...announcement });
+    } catch {
+      // The connection is lost. The next one begins with an announcement.
+    }
+  }
+
   private wrap(inner: Channel): Channel {
     const onMessage: Listener = ({ data }) => this.onFrame(data);
-    return (this.channel = {
-      postMessage: (frame: object) =>
-        inner.postMessage({ ...frame, history: this.identity.history }),
+    this.channel = inner;
+    return {
+      postMessage: (frame: object) => {
+        this.hasSent = true;
+        inner.postMessage({ ...frame, history: this.identity.history });
+      },
       addEventListener: (type, listener) => {
         if (type !== 'message') return;
         this.toNode = listener;
@@ -149,25 +239,36 @@ export class Presence {
         inner.start?.();
         this.announce();
       },
-    });
+    };
   }
 
   private onFrame(data: unknown): void {
-    const { identity, peers } = this;
+    const { identity, peers, application } = this;
     if (!v.is(envelopeSchema, data) || data.cluster !== this.name) return;
     const { history, ...frame } = data;
     const { from, type, to } = frame;
-    if (from === identity.id) return;
+    if (from === identity.id || from === application?.as.id) return;
     const isAnnouncement = type === 'announcement' && v.is(announcementSchema, frame);
     const announcement = isAnnouncement ? frame : peers.get(from)?.announcement;
     if (announcement !== undefined && (peers.has(from) || peers.size < maxPeers)) {
       peers.set(from, { history, announcement, seenAt: this.ticks });
     }
     if (isAnnouncement) return this.changed$.next();
-    if (type === 'hello') this.announce();
+    if (type === 'hello') {
+      this.news = { text: '', at: this.ticks };
+      this.announce();
+    }
+    const isFor = (id: NodeId): boolean => Array.isArray(to) && to.includes(id);
+    if (application !== null && isFor(application.as.id)) return application.onAdded();
     // A newcomer belongs to the first room that adds it.
-    if (Array.isArray(to) && to.includes(identity.id)) identity.history ??= history;
+    if (isFor(identity.id)) identity.history ??= history;
     if (history !== null && history === identity.history) this.toNode?.({ data: frame });
+  }
+
+  private get rivals(): readonly Peer[] {
+    return [...this.peers.values()].filter(
+      (peer) => this.isRecent(peer) && this.isRival(peer.history) && !peer.announcement.hasLeft,
+    );
   }
 
   private isRecent({ seenAt }: Peer): boolean {

@@ -1,5 +1,5 @@
 /** A replicated reducer for a group whose members come and go, with no server but a relay. */
-import { isObservable, noop, Observable } from 'rxjs';
+import { isObservable, Observable } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
 import { defaultScheduler, isInDiagram } from '../clock/turn-scheduler.js';
 import { byteCodec } from '../codec/values.js';
@@ -10,8 +10,8 @@ import { StoreError } from '../storage/store.js';
 import { encodeAbout } from './about.js';
 import { roomOn } from './handle.js';
 import { defaultTimeoutMs } from './limits.js';
-import { RunningMember } from './member.js';
 import type { Room, RoomOptions, RoomStore } from './options.js';
+import { Runs } from './runs.js';
 
 export { ConfigError } from '../../lib/config.js';
 export {
@@ -25,13 +25,13 @@ export {
 export type { DispatchOptions } from '../reducer/options.js';
 export type { ReadOptions } from '../replica/options.js';
 export { StoreError } from '../storage/store.js';
-export type { Member, Room, RoomOptions, RoomStatus, RoomStore } from './options.js';
+export type { Applied, Member, Room, RoomOptions, RoomStatus, RoomStore } from './options.js';
 
 /**
  * Each subscription is one member: it opens the store, emits a `Room`, and joins. It completes
  * after `leave`, and errors with what ends the member. Unsubscribing releases the store and the
- * channel, and is a crash for the others. Throws a ConfigError for an invalid name, channel or
- * `about`.
+ * channel, and is a crash for the others. Throws a ConfigError for an invalid name, channel,
+ * `mayVote` or `about`.
  *
  *     const channels = webSocketChannel('wss://example.com/relay');
  *     const room$ = room({ name: 'game-7', channels, reducer, initialState: 0, create: isHost });
@@ -58,19 +58,15 @@ export function room<
   if (!isObservable(channels)) {
     throw new ConfigError('channels', 'pass webSocketChannel(url) of rxraft/network/channel');
   }
+  if (typeof (options.mayVote ?? true) !== 'boolean') {
+    throw new ConfigError('mayVote', 'use true or false');
+  }
   const given = { ...options, timeoutMs, about: encodeAbout(options.about) };
   return new Observable((subscriber) => {
     const settings = { ...given, scheduler: given.scheduler ?? defaultScheduler() };
+    const runs = new Runs(settings, subscriber);
     const run = (store: RoomStore): void => {
-      try {
-        if (!subscriber.closed) {
-          return subscriber.next(roomOn(new RunningMember(settings, store, subscriber)));
-        }
-      } catch (error) {
-        subscriber.error(error);
-      }
-      // No node has taken the store.
-      store.close().catch(noop);
+      if (runs.start(store)) subscriber.next(roomOn(runs));
     };
     const opening = openStore(settings);
     if ('storage' in opening) run(opening);

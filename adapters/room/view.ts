@@ -13,16 +13,19 @@ export interface RoomView {
   readonly status: RoomStatus<string>;
   /** Null unless the leader has removed this member, or not added it yet: the number of others. */
   readonly othersIfOutside: number | null;
+  /** This member has left its room, and only another history of it has a leader. */
+  readonly isReturning: boolean;
 }
 
 /** `settled`: the last complete change. Until then, a new voter can't replace one that crashes. */
 export function viewOf(
   { id, tracker, replicated, lastPosition }: OwnView,
   presence: Presence,
+  hasLeft: boolean,
   settled: ClusterConfig = tracker.current.config,
 ): RoomView {
   const { config, role } = tracker.current;
-  const { online, hasRival } = presence;
+  const { online, isConnected } = presence;
   const members = [...replicated.notes].map(([each, about]) => ({
     id: each,
     about,
@@ -36,8 +39,10 @@ export function viewOf(
   const leaders = [...online.values()].filter(({ isLeader }) => isLeader);
   const listed = leaders.find((each) => each.members && each.appliedIndex >= index)?.members;
   const othersIfOutside = listed && !listed.includes(id) ? listed.length : null;
-  const isInside = replicated.notes.has(id) && isMember(config, id) && othersIfOutside === null;
-  const isWaiting = leaders.length === 0 && members.length > 0;
+  const isReturning = hasLeft && leaders.length === 0 && presence.ledRival !== null;
+  const isOutside = othersIfOutside !== null || isReturning;
+  const isInside = replicated.notes.has(id) && isMember(config, id) && !isOutside;
+  const isWaiting = leaders.length === 0 && members.length > 0 && !isReturning;
   const isReady = isInside && leaderId !== null;
   const phase = isReady ? 'ready' : isInside || isWaiting ? 'waiting' : 'joining';
   // These know the later changes of the voters.
@@ -50,7 +55,21 @@ export function viewOf(
   const waitingFor = members.filter(
     (each) => lacksMajority && isVoter(config, each.id) && !each.isOnline,
   );
-  const canContinueAlone = lacksMajority && newer.length === 0;
-  const status = { phase, role, leaderId, waitingFor, canContinueAlone, hasRival } as const;
-  return { members, status, othersIfOutside };
+  const own = online.get(id);
+  const canContinueAlone =
+    lacksMajority &&
+    presence.isConnectionSettled &&
+    own?.mayVote !== false &&
+    newer.every(([, each]) => each.mayVote === false);
+  const status: RoomView['status'] = {
+    phase,
+    role,
+    leaderId,
+    waitingFor,
+    canContinueAlone,
+    hasRival: presence.hasRival && !hasLeft,
+    isConnected,
+    shouldReload: [...online.values()].some(({ version }) => version > (own?.version ?? 1)),
+  };
+  return { members, status, othersIfOutside, isReturning };
 }

@@ -86,7 +86,8 @@ export async function openStore<C, S>(
 
 async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise<Store<C, S>> {
   const { where, cluster, node } = place;
-  const { recovered, writer, isNew } = await recover(backend, place);
+  const { recovered, writer: firstWriter, isNew } = await recover(backend, place);
+  let writer = firstWriter;
   const lost = await backend.get(lostKey);
   const saved = lost === undefined ? null : openLost(lost, `${where}, lost`);
   const generation = recovered.generation + 1;
@@ -98,7 +99,7 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
   const savedMarks = await readNote<ReplayMarks | null>(backend, marksKey, null);
   const savedPeers = await readNote<readonly NodeId[]>(backend, peersKey, []);
   const commitIndex = await readNote<LogIndex>(backend, committedKey, 0);
-  const commits = commitIndexWriter(backend, commitIndex);
+  let commits = commitIndexWriter(backend, commitIndex);
   let unsaved: ReplayMarks | null = null;
   // Marks join the next batch: a transaction of their own would need another sync.
   const takeMarks = (): Operation[] => {
@@ -128,6 +129,16 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
       throw backend.errorOf(error);
     }
   };
+  const erase = async (): Promise<void> => {
+    await commits.written();
+    commits = commitIndexWriter(backend, 0);
+    writer = new LogWriter(emptyHead, place);
+    unsaved = null;
+    const deletions = await deletionsOf(backend).catch((error: unknown) => {
+      throw backend.errorOf(error);
+    });
+    await commit([...deletions, { type: 'put', ...identity }, ...writer.batchOf([], generation)]);
+  };
   const save = (position: LogPosition): Promise<void> =>
     commit([{ type: 'put', key: lostKey, value: sealLost(position) }]);
   const notePeers = (peers: readonly NodeId[]): void => {
@@ -140,12 +151,19 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
       where,
       write,
       close,
-      noteCommitted: 'putUnsynced' in backend ? commits.note : undefined,
+      erase,
+      noteCommitted: 'putUnsynced' in backend ? (index) => commits.note(index) : undefined,
     }),
     knownPeers: { saved: savedPeers, note: notePeers },
     lostMark: { saved, save },
     marks: { saved: savedMarks, note: (marks) => (unsaved = marks) },
   };
+}
+
+async function deletionsOf(database: Readable): Promise<Operation[]> {
+  const deletions: Operation[] = [];
+  for await (const [key] of database.iterator({})) deletions.push({ type: 'del', key });
+  return deletions;
 }
 
 /**

@@ -3,7 +3,7 @@
  * `storeOf`, which all durable stores share.
  */
 import type { ObservableInput, OperatorFunction } from 'rxjs';
-import { defer, finalize, from, Observable } from 'rxjs';
+import { defer, finalize, from, identity, Observable } from 'rxjs';
 import type { FirstWrite, StorageAction } from '../../lib/action.js';
 import type { Recovered } from '../../lib/config.js';
 import type { StorageInput } from '../../lib/input.js';
@@ -105,10 +105,11 @@ export function storeOf<C, S>(options: {
   readonly recovered: Recovered<C, S>;
   readonly write: (actions: readonly StorageAction<C, S>[]) => Promise<void>;
   readonly close: () => Promise<void>;
+  readonly erase?: () => Promise<void>;
   readonly noteCommitted?: ((index: LogIndex) => void) | undefined;
 }): Store<C, S> {
-  const { where, recovered, noteCommitted } = options;
-  const checkStart = requireStartFrom(recovered, where);
+  const { where, recovered, noteCommitted, erase } = options;
+  let checkStart = requireStartFrom(recovered, where);
   let isKeptOpen = false;
   let isWrittenByHand: boolean | undefined;
   let releaseTimer: ReturnType<typeof setTimeout> | undefined;
@@ -147,8 +148,17 @@ export function storeOf<C, S>(options: {
     releaseTimer = setTimeout(() => void release());
   };
   const notes = noteCommitted && { noteCommitted };
+  const erasing = erase && {
+    erase: async (): Promise<void> => {
+      // `close` waits for this write, as for any other.
+      await (inFlight = inFlight.catch(() => undefined).then(erase));
+      checkStart = identity;
+      used = false;
+    },
+  };
   return {
     ...notes,
+    ...erasing,
     recovered,
     storage: Object.assign(storage, notes),
     keepOpen: () => void (isKeptOpen = true),

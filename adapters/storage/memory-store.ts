@@ -8,6 +8,7 @@ import {
   EMPTY,
   finalize,
   first,
+  identity,
   tap,
   timer,
 } from 'rxjs';
@@ -30,7 +31,7 @@ export type { StoreFault } from './store.js';
  * simulate a crash, and create a new store on the same disk to simulate a restart.
  */
 export class MemoryDisk<C = unknown, S = unknown> {
-  private readonly log = new MutableLog<C>();
+  private log = new MutableLog<C>();
   private hardState: HardState = { currentTerm: 0, votedFor: null };
   private snapshot: Snapshot<S> | null = null;
   private generation = 0;
@@ -62,6 +63,16 @@ export class MemoryDisk<C = unknown, S = unknown> {
     const { generation, hardState, snapshot, commitIndex } = this;
     const known = { generation, ...hardState, snapshot, entries: this.log.entries() };
     return commitIndex === 0 ? known : { ...known, commitIndex };
+  }
+
+  /** Deletes all data. Throws a StoreError 'locked' while a store writes to the disk. */
+  erase(): void {
+    if (this.isInUse) throw lockedDisk();
+    this.log = new MutableLog();
+    this.hardState = { currentTerm: 0, votedFor: null };
+    this.snapshot = this.lostMark = this.marks = null;
+    this.commitIndex = 0;
+    this.knownPeers = [];
   }
 
   /** Starts a run, and returns its key for `begin`. */
@@ -123,9 +134,9 @@ export function memoryStore<C, S>(
   options: MemoryStoreOptions = {},
 ): Store<C, S> {
   const { writeMs, scheduler = asyncScheduler, survivors = () => 0 } = options;
-  const run = disk.open();
+  let run = disk.open();
   const { recovered } = disk;
-  const checkStart = requireStartFrom(recovered, 'the memory disk', disk);
+  let checkStart = requireStartFrom(recovered, 'the memory disk', disk);
   let unwritten: StorageAction<C, S>[] = [];
   const write = (batch: readonly StorageAction<C, S>[]) =>
     concat(writeMs ? timer(writeMs(), scheduler) : EMPTY, disk.free$).pipe(
@@ -156,6 +167,11 @@ export function memoryStore<C, S>(
     lostMark: { saved: disk.lostMark, save: async (position) => void (disk.lostMark = position) },
     marks: { saved: disk.marks, note: (marks) => (disk.marks = marks) },
     knownPeers: { saved: disk.knownPeers, note: (peers) => (disk.knownPeers = peers) },
+    erase: () => {
+      disk.erase();
+      run = disk.open();
+      checkStart = identity;
+    },
     close: () => Promise.resolve(),
   };
 }

@@ -62,6 +62,12 @@ export interface Store<C, S> {
     readonly saved: readonly NodeId[];
     note(peers: readonly NodeId[]): void;
   };
+  /**
+   * Deletes the term, the vote, the log, the snapshot and all notes in one atomic write. Call it
+   * after `storage` has ended, on a store that is kept open. `storage` then takes one more
+   * subscription, for a node that starts empty and under a new id. `rejoin` of a room needs it.
+   */
+  readonly erase?: () => Promise<void> | void;
   /** Keeps the store open after `storage` has ended, until `close`. Call it before that end. */
   readonly keepOpen?: () => void;
   /**

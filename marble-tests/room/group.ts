@@ -13,6 +13,7 @@ import {
   sample,
   Subject,
   switchMap,
+  throwError,
   timer,
   timestamp,
 } from 'rxjs';
@@ -21,7 +22,7 @@ import { expect } from 'vitest';
 import { clock } from '../../adapters/clock/clock.js';
 import { subjectChannel } from '../../adapters/network/channel/channel-network.js';
 import { electionTimes } from '../../adapters/room/limits.js';
-import type { Member, Room, RoomOptions } from '../../adapters/room/room.js';
+import type { Member, Room, RoomOptions, RoomStatus } from '../../adapters/room/room.js';
 import { room } from '../../adapters/room/room.js';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
 
@@ -54,26 +55,32 @@ class Group {
   readonly end$ = new Subject<void>();
   seconds = 0;
   private count = 0;
+  private draws = 0;
 
   /**
    * Runs a script with an action for each second. `^` subscribes, `C` does so with `create`, and
-   * `!` unsubscribes. A digit is dispatched, `r` reads, `L` leaves, and `A` continues alone.
-   * `w` wipes the store, `x` cuts the link, and `o` mends it.
+   * `!` unsubscribes. A digit is dispatched, `r` reads, `L` leaves, `A` continues alone, and `J`
+   * rejoins. `w` wipes the store, `x` silently cuts the link, `X` also closes its connections, and
+   * `o` mends it. `later`: the options of each subscription after the first.
    */
-  readonly member = (about: string, script: string, options: Options = {}) => {
+  readonly member = (about: string, script: string, options: Options = {}, later = options) => {
     const place = (this.count += 1);
     let disk = new MemoryDisk<Uint8Array, Uint8Array>();
     let isLinked = true;
     let unsubscribe = () => {};
+    const isRefused$ = new BehaviorSubject(false);
     const link$ = Object.assign(
-      this.relay$.pipe(
+      isRefused$.pipe(
+        distinctUntilChanged(),
+        switchMap((isRefused) => (isRefused ? throwError(() => new Error('down')) : this.relay$)),
         filter(() => isLinked),
-        (each$) => defer(() => each$),
       ),
-      {
-        next: (text: string) => isLinked && this.relay$.next(text),
-      },
+      { next: (text: string) => isLinked && this.relay$.next(text) },
     );
+    const link = (state: 'x' | 'X' | 'o') => () => {
+      isLinked = state === 'o';
+      isRefused$.next(state === 'X');
+    };
     const room$ = new BehaviorSubject<Sums | null>(null);
     const end$ = new Subject<string>();
     const call$ = new Subject<Promise<unknown>>();
@@ -82,11 +89,11 @@ class Group {
         ...sums,
         about,
         create,
-        channels: subjectChannel(link$),
+        channels: subjectChannel(link$, { random: () => 0.5 + place / 100 + (this.draws += 1e-9) }),
         store: () => memoryStore(disk),
         clock: clock({ ...electionTimes, random: () => place / 100 }),
         onWarning: (text) => this.warnings.push(`${about}: ${text}`),
-        ...options,
+        ...(room$.value === null ? options : later),
       }).subscribe({
         next: (each) => room$.next(each),
         error: (error: unknown) => end$.next((error as Error).name),
@@ -103,8 +110,10 @@ class Group {
       L: () => call$.next(current().leave()),
       A: () => call$.next(current().continueAlone()),
       w: () => (disk = new MemoryDisk()),
-      x: () => (isLinked = false),
-      o: () => (isLinked = true),
+      J: () => call$.next(current().rejoin()),
+      x: link('x'),
+      X: link('X'),
+      o: link('o'),
     };
     for (const [second, letter] of Array.from(script.trim()).entries()) {
       const act = actions[letter] ?? (() => call$.next(current().dispatch(Number(letter))));
@@ -116,8 +125,12 @@ class Group {
     const status$ = part((each) => each.status$);
     const changes = <T>(source$: Observable<T>) =>
       source$.pipe(sample(timer(998, 1000)), distinctUntilChanged());
+    const flag = (name: keyof RoomStatus) =>
+      changes(status$.pipe(map((status) => String(status[name])[0])));
     return {
       current,
+      part,
+      disk: () => disk,
       end$,
       id$: changes(part(({ id }) => of(id))),
       state$: part(({ state$ }) => state$),
@@ -125,7 +138,10 @@ class Group {
       phase$: changes(status$.pipe(map(({ phase }) => phase[0]))),
       role$: changes(status$.pipe(map(({ role }) => role[0]))),
       waitingFor$: changes(status$.pipe(map(({ waitingFor }) => spell(waitingFor)))),
-      hasRival$: changes(status$.pipe(map(({ hasRival }) => String(hasRival)[0]))),
+      hasRival$: flag('hasRival'),
+      isConnected$: flag('isConnected'),
+      canContinueAlone$: flag('canContinueAlone'),
+      shouldReload$: flag('shouldReload'),
       /** The outcome of each call: a sum, `d` for done, or the name of an error. */
       answer$: call$.pipe(
         mergeMap((call) =>

@@ -268,7 +268,7 @@ describe('leave', () => {
 
 describe('continueAlone', () => {
   it(
-    'begins a new history, which lasts, and which only empty stores join',
+    'begins a new history, which lasts, and which an old member does not join by itself',
     story(
       ({ member, shows }) => {
         const a = member('a', 'C2-----A3!^------r');
@@ -297,16 +297,13 @@ describe('continueAlone', () => {
 
   it(
     'is left to the online member with the newest data',
-    story(
-      ({ member, shows }) => {
-        const a = member('a', 'C1L--^---A--');
-        const b = member('b', '^--4!^----Ar');
-        member('c', '          ^---!-------');
-        shows(a.answer$, '     -1d------n--', { n: 'NotApplied' });
-        shows(b.answer$, '     ---5------d5');
-      },
-      [/^a: .*another room/, /^b: .*another room/],
-    ),
+    story(({ member, shows }) => {
+      const a = member('a', 'C1L--^---A--');
+      const b = member('b', '^--4!^----Ar');
+      member('c', '          ^---!-------');
+      shows(a.answer$, '     -1d------n--', { n: 'NotApplied' });
+      shows(b.answer$, '     ---5------d5');
+    }, []),
   );
 
   it(

@@ -3,6 +3,7 @@
  * those of Chromium.
  */
 import { openDB } from 'idb';
+import { NEVER, startWith } from 'rxjs';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { byteCodec } from '../../adapters/codec/values.js';
 import { crc32 } from '../../adapters/codec/checksum.js';
@@ -11,6 +12,7 @@ import type { StoreContent, Write } from '../../adapters/testing/storage-model.j
 import { recoveredContent, nothing, applyWrite } from '../../adapters/testing/storage-model.js';
 import { storageAcceptance } from '../../adapters/testing/storage-acceptance.js';
 import { Run } from '../../adapters/testing/storage-run.js';
+import { clusterOf } from '../../lib/cluster-config.js';
 import { emptyEntries, entriesOf } from '../../lib/entries.js';
 import { origin } from '../../lib/position.js';
 import { fakeLocks } from './fake-locks.js';
@@ -314,4 +316,34 @@ describe('writes', () => {
     await run.store.close();
     expect(await opened(database)).toEqual(whole);
   });
+});
+
+it('erase leaves an empty store, which stays locked and takes another node', async () => {
+  const database = await written(newDatabase());
+  const store = await openAt(database);
+  store.keepOpen?.();
+  store.noteCommitted?.(2);
+  const snapshot = {
+    position: { term: 1, index: 1 },
+    config: clusterOf(['a']),
+    data: Uint8Array.of(1),
+  };
+  const write = { type: 'persist', sequence: 1, hardState: null, entries: null, snapshot } as const;
+  // The write is still under way.
+  store
+    .storage(NEVER.pipe(startWith(write)))
+    .subscribe()
+    .unsubscribe();
+  await store.erase?.();
+  await expect(openAt(database)).rejects.toMatchObject({ reason: 'locked' });
+  const second = new Run(store);
+  for (const write of [term(1), append(0)]) second.persist(write);
+  store.noteCommitted?.(1);
+  await second.close();
+  const reopened = await openAt(database);
+  await reopened.close();
+  expect(reopened.recovered).toMatchObject({ snapshot: null, commitIndex: 1 });
+  expect(recoveredContent(reopened.recovered)).toEqual(
+    [term(1), append(0)].reduce(applyWrite, nothing),
+  );
 });

@@ -1,12 +1,13 @@
 /** A channel on a Subject that sends what it is given, and emits what it receives. */
 import type { SchedulerLike } from 'rxjs';
-import { defer, interval, Observable, observeOn, retry, timer } from 'rxjs';
+import { BehaviorSubject, defer, interval, Observable, observeOn, retry, timer } from 'rxjs';
 import type { NodeId } from '../../../lib/position.js';
 import { endingWithDiagram, upkeepOf } from '../../clock/node-time.js';
 import { backoffMs, checkNumbers } from '../network.js';
+import { channelsWith } from './link.js';
 import type { Channel, Listener, PeerChannel } from './options.js';
 import type { FrameText } from './text-frames.js';
-import { decodeText, encodeText, PieceReader, piecesOf } from './text-frames.js';
+import { decodeText, encodeText, PieceReader, piecesOf, relaySender } from './text-frames.js';
 
 /** The used part of a Subject or WebSocketSubject. */
 export type TextSubject = Observable<unknown> & { next(text: string): void };
@@ -16,7 +17,7 @@ export interface SubjectChannelOptions {
   readonly peer?: NodeId;
   /** Called with the cause before each reconnect. If it throws, the network errors. */
   readonly onLost?: (cause: string) => void;
-  /** Reconnect if no other node sends anything for this time, in milliseconds. Default 10,000. */
+  /** Reconnect if nothing arrives from others for this time, in milliseconds. Default 10,000. */
   readonly silenceMs?: number;
   /**
    * The delay before a reconnect, in milliseconds. It doubles with each failure in a row, from
@@ -27,6 +28,14 @@ export interface SubjectChannelOptions {
   readonly random?: () => number;
   /** Default `turnScheduler`, which follows a marble diagram. */
   readonly scheduler?: SchedulerLike;
+}
+
+/** One connection. It begins when `data$` is subscribed. */
+export interface Socket {
+  readonly data$: Observable<unknown>;
+  /** Emits when the other end has accepted the connection. A plain Subject does not report that. */
+  readonly opened$?: Observable<unknown>;
+  send(text: string): void;
 }
 
 type Settings = Required<Omit<SubjectChannelOptions, 'peer' | 'onLost'>> & {
@@ -49,6 +58,19 @@ export function subjectChannel(
   if (typeof subject !== 'function' && typeof subject?.next !== 'function') {
     throw new TypeError('subjectChannel takes a Subject: for a URL, use webSocketChannel');
   }
+  const connect = (): Socket => {
+    const data$ = typeof subject === 'function' ? subject() : subject;
+    return { data$, send: (text) => data$.next(text) };
+  };
+  return socketChannel(connect, options, true);
+}
+
+/** `isConnected`: the state of the link until the first socket shows it. */
+export function socketChannel(
+  connect: () => Socket,
+  options: SubjectChannelOptions,
+  isConnected: boolean,
+): Observable<PeerChannel> {
   const checked = {
     peer: options.peer ?? null,
     silenceMs: options.silenceMs ?? 10_000,
@@ -56,20 +78,33 @@ export function subjectChannel(
     random: options.random ?? Math.random,
   };
   checkNumbers(checked, { reconnectDelayMs: checked.reconnectDelayMs });
-  return defer(() => {
+  return channelsWith(() => {
+    const isConnected$ = new BehaviorSubject(isConnected);
+    const report = (value: boolean): void => {
+      if (value !== isConnected$.value) isConnected$.next(value);
+    };
     const settings: Settings = { ...checked, scheduler: upkeepOf(options) };
     const delay = (error: unknown, failures: number): Observable<unknown> => {
+      // The other nodes may all have gone. The next connection shows whether the relay is there.
+      if (!(error instanceof Silence)) report(false);
       options.onLost?.(causeOf(error));
       return timer(backoffMs(failures, settings), settings.scheduler);
     };
-    return defer(() =>
-      connection(typeof subject === 'function' ? subject() : subject, settings),
-    ).pipe(retry({ delay, resetOnSuccess: true }), endingWithDiagram(options));
+    const channel$ = defer(() => connection(connect(), settings, report)).pipe(
+      retry({ delay, resetOnSuccess: true }),
+      endingWithDiagram(options),
+    );
+    return { channel$, isConnected$ };
   });
 }
 
+class Silence extends Error {}
+
 /** Silence is counted in ticks, so a pause of this process counts only once. */
 const ticksPerSilence = 10;
+
+/** After two ticks of silence, a ping is sent. A relay that answers pings gets one more for it. */
+const ticksUntilAnswer = 3;
 
 /** For a connection that only receives. On a slow link, a pong waits behind long frames. */
 const maxTicksWithoutPong = 6 * ticksPerSilence;
@@ -79,14 +114,18 @@ const maxTicksWithoutPong = 6 * ticksPerSilence;
  * Until then it sends only pings, because a WebSocketSubject buffers without a limit while it
  * connects. Afterwards the windows of `ChannelSender` limit what is unread.
  */
-function connection(subject: TextSubject, settings: Settings): Observable<PeerChannel> {
+function connection(
+  socket: Socket,
+  settings: Settings,
+  report: (isConnected: boolean) => void,
+): Observable<PeerChannel> {
   const { peer, random, scheduler, silenceMs } = settings;
   return new Observable((subscriber) => {
     const sender = Math.floor(random() * 2 ** 52).toString(36);
     const lose = (cause: unknown): void => subscriber.error(cause);
     const send = (kind: FrameText['kind'], fields: readonly string[] = []): boolean => {
       try {
-        if (!subscriber.closed) subject.next(encodeText({ sender, kind, fields }));
+        if (!subscriber.closed) socket.send(encodeText({ sender, kind, fields }));
       } catch (error) {
         lose(error);
       }
@@ -94,10 +133,13 @@ function connection(subject: TextSubject, settings: Settings): Observable<PeerCh
     };
     const channel = new PieceChannel((fields) => send('piece', fields));
     let isOpen = false;
+    let isOpening = socket.opened$ !== undefined;
+    let doesRelayAnswer = false;
     let silentTicks = 0;
     let ticksWithoutPong = 0;
     let silence = 'no other node answers';
     const onData = (data: unknown): void => {
+      report(true);
       const text = decodeText(data);
       if (text === null) {
         if (!isOpen) silence = 'only unreadable data arrives: pass on each text unchanged';
@@ -105,6 +147,7 @@ function connection(subject: TextSubject, settings: Settings): Observable<PeerCh
       }
       // Some relays also return each text to its sender.
       if (text.sender === sender) return;
+      doesRelayAnswer ||= text.sender === relaySender;
       silentTicks = 0;
       if (!isOpen) {
         isOpen = true;
@@ -117,11 +160,19 @@ function connection(subject: TextSubject, settings: Settings): Observable<PeerCh
     const onTick = (): void => {
       silentTicks += 1;
       ticksWithoutPong += 1;
-      if (silentTicks > ticksPerSilence || ticksWithoutPong > maxTicksWithoutPong) lose(silence);
-      else if (!isOpen || silentTicks > 1 || ticksWithoutPong > ticksPerSilence) send('ping');
+      if (silentTicks >= ticksUntilAnswer) report(!isOpening && !doesRelayAnswer);
+      if (silentTicks > ticksPerSilence || ticksWithoutPong > maxTicksWithoutPong) {
+        lose(new Silence(isOpening ? 'no connection' : silence));
+      } else if (!isOpen || silentTicks > 1 || ticksWithoutPong > ticksPerSilence) send('ping');
     };
+    const onOpened = (): void => {
+      isOpening = false;
+      report(true);
+      send('ping');
+    };
+    subscriber.add(socket.opened$?.subscribe(onOpened));
     // A plain Subject would deliver an answer while its question is still being sent.
-    const data$ = defer(() => subject).pipe(observeOn(scheduler));
+    const data$ = defer(() => socket.data$).pipe(observeOn(scheduler));
     subscriber.add(data$.subscribe({ next: onData, error: lose, complete: () => lose('closed') }));
     subscriber.add(interval(silenceMs / ticksPerSilence, scheduler).subscribe(onTick));
     send('ping');

@@ -5,13 +5,16 @@
  *     rxraft1 SENDER pong RECEIVER                  the answer to the ping of RECEIVER
  *     rxraft1 SENDER piece INDEX COUNT CRC BASE64   a piece of a frame in MessagePack
  *
- * SENDER is a random name of one connection. CRC is the checksum of the whole frame.
+ * SENDER is a random name of one connection, or `relay` in the pong with which `rxraft/relay`
+ * answers each ping. CRC is the checksum of the whole frame.
  */
 import { crc32 } from '../../codec/checksum.js';
 import { joinBytes } from '../../codec/containers.js';
 import { DecodeError, pack, unpack } from '../../codec/message-pack.js';
 
 const format = 'rxraft1';
+
+export const relaySender = 'relay';
 
 /** In Base64 with its head, a piece stays below the 16 KiB that each data channel takes. */
 const pieceBytes = 12_000;

@@ -1,11 +1,11 @@
 /** A channel through a relay: a WebSocket server that passes each frame on to its other clients. */
 import type { Observable } from 'rxjs';
-import { defer, finalize } from 'rxjs';
-import type { WebSocketSubjectConfig } from 'rxjs/webSocket';
+import { defer, finalize, of, Subject, switchMap } from 'rxjs';
+import type { WebSocketSubject, WebSocketSubjectConfig } from 'rxjs/webSocket';
 import { webSocket } from 'rxjs/webSocket';
 import type { PeerChannel } from './options.js';
-import type { SubjectChannelOptions, TextSubject } from './subject-channel.js';
-import { subjectChannel } from './subject-channel.js';
+import type { Socket, SubjectChannelOptions } from './subject-channel.js';
+import { socketChannel } from './subject-channel.js';
 
 export interface WebSocketChannelOptions extends Omit<SubjectChannelOptions, 'peer'> {
   /** Default: the global `WebSocket`. On Node 20, pass that of the package ws. */
@@ -13,43 +13,62 @@ export interface WebSocketChannelOptions extends Omit<SubjectChannelOptions, 'pe
 }
 
 type SocketClass = NonNullable<WebSocketSubjectConfig<unknown>['WebSocketCtor']>;
+type RelayUrl = string | URL;
 
 /**
  * A channel for `channelNetwork` to all nodes at a relay. Each subscription keeps a connection,
  * and reconnects as `subjectChannel` does. The relay and each of its clients can read all data and
  * pose as any node. Throws a TypeError if the URL is invalid or there is no WebSocket.
+ *
+ * A function for the URL is called for each connection, so it can fetch a new ticket. If it fails
+ * or gives an invalid URL, `onLost` gets the cause, and the channel calls it again.
+ *
+ *     webSocketChannel('ws://127.0.0.1:8081/game-7');
+ *     webSocketChannel(async () => `wss://example.com/relay?ticket=${await fetchTicket()}`);
  */
 export function webSocketChannel(
-  url: string | URL,
+  url: RelayUrl | (() => RelayUrl | PromiseLike<RelayUrl>),
   options: WebSocketChannelOptions = {},
 ): Observable<PeerChannel> {
-  if (!/^wss?:\/\/[^#]+$/i.test(String(url)) || !URL.canParse(String(url))) {
-    // The URL may have a token, so the message does not repeat it.
-    throw new TypeError('the URL of the relay is invalid: use ws://host:port or wss://host/path');
-  }
+  const url$ = typeof url === 'function' ? defer(async () => url()) : of(checked(url));
   const Socket = options.webSocket ?? (globalThis as { readonly WebSocket?: unknown }).WebSocket;
   if (Socket === undefined) {
     throw new TypeError(
       'there is no global WebSocket: pass the one of the package ws as the option webSocket',
     );
   }
-  const config: WebSocketSubjectConfig<unknown> = {
-    url: String(url),
-    WebSocketCtor: Socket as SocketClass,
-    binaryType: 'arraybuffer',
-    // The default would end the connection at a frame that is not JSON.
-    deserializer: ({ data }): unknown => data,
-  };
-  return subjectChannel(() => connect(config), options);
+  return socketChannel(() => connect(url$, Socket as SocketClass), options, false);
 }
 
-function connect(config: WebSocketSubjectConfig<unknown>): TextSubject {
+function checked(url: RelayUrl): string {
+  if (/^wss?:\/\/[^#]+$/i.test(String(url)) && URL.canParse(String(url))) return String(url);
+  // The URL may have a token, so the message does not repeat it.
+  throw new TypeError('the URL of the relay is invalid: use ws://host:port or wss://host/path');
+}
+
+function connect(url$: Observable<RelayUrl>, WebSocketCtor: SocketClass): Socket {
+  const opened$ = new Subject<Event>();
+  let socket$: WebSocketSubject<unknown> | undefined;
   let socket: (EventTarget & { terminate?(): void }) | null = null;
-  const socket$ = webSocket({
-    ...config,
-    openObserver: { next: ({ target }) => (socket = target) },
-  });
-  // `ws` would wait 30 seconds for a frozen relay to answer the close frame.
-  const data$ = defer(() => socket$).pipe(finalize(() => socket?.terminate?.()));
-  return Object.assign(data$, { next: (text: string) => socket$.next(text) });
+  opened$.subscribe(({ target }) => (socket = target));
+  const open = (url: RelayUrl): WebSocketSubject<unknown> =>
+    (socket$ = webSocket<unknown>({
+      url: checked(url),
+      WebSocketCtor,
+      binaryType: 'arraybuffer',
+      // The default would end the connection at a frame that is not JSON.
+      deserializer: ({ data }): unknown => data,
+      openObserver: { next: (event) => opened$.next(event) },
+    }));
+  return {
+    opened$,
+    data$: url$.pipe(
+      switchMap(open),
+      // `ws` would wait 30 seconds for a frozen relay to answer the close frame.
+      finalize(() => socket?.terminate?.()),
+    ),
+    send: (text) => {
+      if (socket !== null) socket$?.next(text);
+    },
+  };
 }
