@@ -67,6 +67,7 @@ export class RunningMember<State, Command, Result> {
   /** `startCustomReplica` passes it to the duty, before it opens the network. */
   node!: OwnView;
   action$!: Observable<Action>;
+  machine!: ReportingMachine<State, Command, Result>;
   private readonly program: Program;
   private isLeaving = false;
   private lacksMajority = false;
@@ -117,10 +118,6 @@ export class RunningMember<State, Command, Result> {
     this.replica.status$.subscribe({ error: onError });
   }
 
-  get machine(): ReportingMachine<State, Command, Result> {
-    return this.node.machine as ReportingMachine<State, Command, Result>;
-  }
-
   /** The founder has a vote, whatever its option says. */
   get mayVote(): boolean {
     const { id, tracker } = this.node;
@@ -151,6 +148,7 @@ export class RunningMember<State, Command, Result> {
 
   private run(node: OwnView): Observable<never> {
     this.node = node;
+    if (node.machine instanceof ReportingMachine) this.machine = node.machine;
     this.action$ = node.action$.pipe(shareNode());
     const { presence, program } = this;
     const { tracker, stored, scheduler: upkeep } = node;

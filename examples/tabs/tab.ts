@@ -33,16 +33,11 @@ const channels = link.searchParams.has('local')
   : webSocketChannel(`${link.origin.replace('http', 'ws')}/${encodeURIComponent(name)}`);
 
 const seatKey = `seat in ${name}`;
-const firstSeatKey = `first seat in ${name}`;
+const lastSeat = (): number =>
+  Number(sessionStorage.getItem(seatKey) ?? localStorage.getItem(seatKey));
 
-/** A seat is the number of a database. A tab takes the first of these that no other tab has. */
-function seats(): number[] {
-  const first = Number(localStorage.getItem(firstSeatKey));
-  const last = sessionStorage.getItem(seatKey) ?? localStorage.getItem(seatKey) ?? first;
-  return [...new Set([Number(last), ...Array.from({ length: 32 }, (_, at) => first + at)])];
-}
-
-function enter(nickname: string, [seat, ...others]: number[]): Observable<Game> {
+/** A seat is the number of a database. If another tab has it, this tab takes the first free one. */
+function enter(nickname: string, seat = lastSeat(), next = 0): Observable<Game> {
   return room({
     name,
     channels,
@@ -55,24 +50,16 @@ function enter(nickname: string, [seat, ...others]: number[]): Observable<Game> 
   }).pipe(
     tap(() => sessionStorage.setItem(seatKey, String(seat))),
     catchError((error: unknown) => {
-      const isTaken = error instanceof StoreError && error.reason === 'locked';
-      if (!isTaken || others.length === 0) throw error;
-      return enter(nickname, others);
+      if (!(error instanceof StoreError && error.reason === 'locked')) throw error;
+      return enter(nickname, next, next + 1);
     }),
   );
-}
-
-/** An unused seat has an empty database, so the page returns as a new member. */
-function changeSides(): void {
-  const seat = String(Date.now());
-  for (const storage of [sessionStorage, localStorage]) storage.setItem(seatKey, seat);
-  localStorage.setItem(firstSeatKey, seat);
-  location.reload();
 }
 
 function play(game: Game): Observable<unknown> {
   return merge(
     game.state$.pipe(tap(view.showMosaic)),
+    game.applied$.pipe(tap(view.animate)),
     combineLatest([game.members$, game.status$]).pipe(
       tap(([members, status]) => view.showRoom(game.id, members, status)),
     ),
@@ -89,7 +76,7 @@ function play(game: Game): Observable<unknown> {
     view.move$.pipe(mergeMap((move) => game.dispatch(move).then(view.showSaved, view.showError))),
     view.clicks('leave').pipe(exhaustMap(() => game.leave().catch(view.showError))),
     view.clicks('alone').pipe(exhaustMap(() => game.continueAlone().catch(view.showError))),
-    view.clicks('change').pipe(tap(changeSides)),
+    view.clicks('change').pipe(exhaustMap(() => game.rejoin().catch(view.showError))),
   );
 }
 
@@ -97,7 +84,7 @@ function play(game: Game): Observable<unknown> {
 view.nickname$
   .pipe(
     switchMap((nickname) =>
-      enter(nickname, seats()).pipe(tap({ complete: () => view.showEnd('You have left.') })),
+      enter(nickname).pipe(tap({ complete: () => view.showEnd('You have left.') })),
     ),
     switchMap(play),
   )

@@ -1,7 +1,7 @@
 /** The DOM: streams of what the player does, and functions that show the room. */
 import type { Observable } from 'rxjs';
 import { fromEvent, map, merge, startWith, tap } from 'rxjs';
-import type { Member, RoomStatus } from 'rxraft/room';
+import type { Applied, Member, RoomStatus } from 'rxraft/room';
 import type { Mosaic, Move } from './mosaic.js';
 import { colors, size } from './mosaic.js';
 
@@ -77,10 +77,22 @@ export function showMosaic({ tiles, moves }: Mosaic): void {
   byId('moves').textContent = moves === 1 ? '1 move' : `${moves} moves`;
 }
 
+const prefersCalm = matchMedia('(prefers-reduced-motion)');
+
+/** Lets the tiles of a move spin in. After a snapshot, the whole board fades in. */
+export function animate({ command, isSnapshot }: Applied<Mosaic, Move, number>): void {
+  if (prefersCalm.matches) return;
+  if (isSnapshot) return void byId('board').animate({ opacity: [0, 1] }, 400);
+  const spin = { scale: [1.8, 1], rotate: ['-90deg', '0deg'] };
+  for (const { button, tile } of cells) {
+    if (tile === command.tile) button.animate(spin, { duration: 400, easing: 'ease-out' });
+  }
+}
+
 export function showRoom(
   ownId: string,
   members: readonly Member<Player>[],
-  { phase, leaderId, waitingFor, canContinueAlone, hasRival }: RoomStatus<Player>,
+  { phase, leaderId, waitingFor, canContinueAlone, hasRival, isConnected }: RoomStatus<Player>,
 ): void {
   const absent = waitingFor.map(({ about }) => about.nickname).join(', ');
   document.body.className = phase;
@@ -89,6 +101,7 @@ export function showRoom(
     waiting: absent ? `Waiting for ${absent}` : 'Electing a leader…',
     ready: 'Ready',
   }[phase];
+  byId('offline').hidden = isConnected;
   byId('stuck').hidden = !canContinueAlone;
   byId('rival').hidden = !hasRival;
   byId('members').replaceChildren();

@@ -26,6 +26,8 @@ export class Page {
   status: RoomStatus<number> | undefined;
   members: readonly Member<number>[] = [];
   moves: Moves = [];
+  /** The options of each run. */
+  options: Options = {};
   socket: Subscriber<string> | undefined;
   /** The share of its frames that is lost, in each direction. */
   loss = 0;
@@ -34,8 +36,17 @@ export class Page {
 
   constructor(readonly latencyMs: number) {}
 
-  show(opened: Page['room']): void {
+  /** `onFault` is called if `applied$` skips or repeats a move. */
+  show(opened: Page['room'], onFault: (text: string) => void): void {
     this.room = opened;
+    let before: Moves | undefined;
+    opened.applied$.subscribe(({ isSnapshot, command, state }) => {
+      const expected = isSnapshot ? state : [...(before ?? state.slice(0, -1)), command];
+      if (state.length !== expected.length || state.at(-1) !== expected.at(-1)) {
+        onFault(`applied$ has ${command} after ${before?.length} moves, of ${state.length}`);
+      }
+      before = state;
+    });
     opened.status$.subscribe((status) => (this.status = status));
     opened.members$.subscribe((members) => (this.members = members));
     opened.state$.subscribe((moves) => (this.moves = moves));
@@ -64,12 +75,13 @@ export class RoomPages {
   /** Opens a page with an empty store. The first one founds the room. */
   add(options: Options = {}, latencyMs = this.system.random.between(1, 40)): Page {
     const page = new Page(latencyMs);
+    page.options = options;
     this.pages.push(page);
-    this.open(page, options);
+    this.open(page);
     return page;
   }
 
-  open(page: Page, options: Options = {}): void {
+  open(page: Page, options = page.options): void {
     const { random } = this.system;
     const writeMs = () => random.between(1, 20);
     const survivors = (count: number) => random.between(0, count);
@@ -89,7 +101,7 @@ export class RoomPages {
       onWarning: (text) => this.faults.push(text),
       ...options,
     }).subscribe({
-      next: (opened) => page.show(opened),
+      next: (opened) => page.show(opened, (text) => this.faults.push(text)),
       error: (error: unknown) => this.faults.push(String(error)),
     });
   }
@@ -144,12 +156,13 @@ export class RoomPages {
   /** Waits until each running page is ready, and sees the others and their votes. */
   agree(): Promise<void> {
     return this.until(() =>
-      this.running.every(({ status, members }, _, { length }) => {
+      this.running.every(({ status, members }, _, all) => {
+        const { length } = all.filter(({ options }) => options.mayVote !== false);
         const online = members.filter(({ isOnline }) => isOnline);
         const voters = online.filter(({ isVoter }) => isVoter);
         return (
           status?.phase === 'ready' &&
-          online.length === length &&
+          online.length === all.length &&
           voters.length === Math.min(length, 5) &&
           (length === 2 || members.every(({ isVoter, isOnline }) => isOnline || !isVoter))
         );

@@ -27,12 +27,12 @@ async function simulate(seed: number, run: (group: RoomPages, founder: Page) => 
 }
 
 /** Random pages put and get, until the returned function is called. */
-function load(group: RoomPages) {
+function load(group: RoomPages, pages?: readonly Page[]) {
   const { system } = group;
   const pending = new Map<Page, Promise<unknown>>();
   system.current = system.operator;
   const timer = setInterval(() => {
-    const page = system.random.pick(group.running);
+    const page = system.random.pick(pages ?? group.running);
     if (page === undefined || pending.has(page) || page.process.backlog !== null) return;
     const request = group.request(page, system.random.oneOf('put', 'get'));
     pending.set(
@@ -147,6 +147,125 @@ describe.each(seeds)('a room, with the seed %i', (seed) => {
         page.subscription.unsubscribe();
       }
       expect([...new Set(group.faults.splice(0))]).toEqual([expect.stringContaining('same name')]);
+    }));
+
+  it('never stops its host, whatever the guests without a vote do', () =>
+    simulate(seed, async (group, host) => {
+      const { system } = group;
+      const { random } = system;
+      const stopLoad = load(group);
+      const hostId = host.room.id;
+      const watching = host.room.members$.subscribe((members) => {
+        const voters = members.filter(({ isVoter }) => isVoter);
+        if (voters.some(({ id }) => id !== hostId)) group.faults.push('a guest votes');
+      });
+      const faults: ((guest: Page) => unknown)[] = [
+        (guest) =>
+          guest.subscription.closed ? group.open(guest) : guest.subscription.unsubscribe(),
+        (guest) => guest.subscription.closed || guest.room.leave().catch(() => undefined),
+        (guest) => (guest.loss = random.oneOf(0, 0.2, 1)),
+        () => group.pages.forEach(({ socket }) => socket?.complete()),
+      ];
+      const guests = Array.from({ length: 5 }, () => group.add({ mayVote: false }));
+      for (let step = 0; step < 2 * steps; step += 1) {
+        const guest = random.pick(guests) as Page;
+        system.current = guest.process;
+        random.pick(faults)?.(guest);
+        await group.pass(random.between(0, random.oneOf(100, 1000, 20_000)));
+        expect(await group.settle(group.request(host, 'put'))).toBe(true);
+      }
+      for (const guest of guests) guest.loss = 0;
+      await stopLoad();
+      await group.pass(15_000);
+      watching.unsubscribe();
+    }));
+
+  it('comes together after a split, with all moves of the side that stays', () =>
+    simulate(seed, async (group, founder) => {
+      const { system } = group;
+      const { random } = system;
+      const others = [founder, group.add(), group.add()];
+      for (let round = 0; round < steps / 5; round += 1) {
+        const page = group.add();
+        await group.agree();
+        page.loss = 1;
+        await group.until(() => page.status?.canContinueAlone === true);
+        system.current = page.process;
+        await group.settle(page.room.continueAlone());
+        await group.settle(page.room.dispatch('alone'));
+        const stopLoad = load(group, others);
+        page.loss = random.oneOf(0, 0.1);
+        await group.until(() => page.status?.hasRival === true);
+        // A crash at any step leaves the old data, a newcomer, or a member.
+        for (let tries = 3; tries > 0 && page.moves.includes('alone'); tries -= 1) {
+          system.current = page.process;
+          void Promise.allSettled([page.room.rejoin()]);
+          await group.pass(random.between(0, random.oneOf(200, 2000)));
+          page.subscription.unsubscribe();
+          page.moves = [];
+          group.open(page);
+          await group.until(() => page.status?.phase === 'ready');
+        }
+        page.loss = 0;
+        system.current = page.process;
+        if (page.moves.includes('alone')) await group.settle(page.room.rejoin());
+        await stopLoad();
+        await group.agree();
+        expect(await group.settle(group.request(page, 'put'))).toBe(true);
+        expect(page.moves).not.toContain('alone');
+        await group.settle(page.room.leave());
+      }
+      expect([...new Set(group.faults.splice(0))]).toEqual([expect.stringContaining('same name')]);
+    }));
+
+  it('keeps the moves of one side if both sides rejoin at about the same time', () =>
+    simulate(seed, async (group, founder) => {
+      const { system } = group;
+      const pages = [founder, group.add()];
+      for (let round = 0; round < steps / 5; round += 1) {
+        await group.agree();
+        founder.loss = 1;
+        for (const [at, page] of pages.entries()) {
+          await group.until(() => page.status?.canContinueAlone === true);
+          system.current = page.process;
+          await group.settle(page.room.continueAlone());
+          await group.settle(page.room.dispatch(`side ${at} of ${round}`));
+        }
+        founder.loss = 0;
+        await group.until(() => pages.every(({ status }) => status?.hasRival));
+        const calls = [];
+        for (const page of pages) {
+          system.current = page.process;
+          calls.push(Promise.allSettled([page.room.rejoin()]));
+          await group.pass(system.random.between(0, 150));
+        }
+        await group.settle(Promise.all(calls));
+        await group.pass(5000);
+        system.current = founder.process;
+        if (founder.status?.hasRival) await group.settle(founder.room.rejoin());
+        await group.agree();
+        for (const { moves } of pages) expect(moves.at(-1)).toMatch(`of ${round}`);
+        expect(await group.settle(group.request(founder, 'put'))).toBe(true);
+      }
+      expect([...new Set(group.faults.splice(0))]).toEqual([expect.stringContaining('same name')]);
+    }));
+
+  it('takes back a member that had left before the room went on alone', () =>
+    simulate(seed, async (group, founder) => {
+      const { system } = group;
+      const friend = group.add();
+      for (let round = 0; round < steps / 5; round += 1) {
+        await group.agree();
+        await group.settle(friend.room.leave());
+        const visitor = group.add();
+        await group.agree();
+        visitor.subscription.unsubscribe();
+        await group.until(() => founder.status?.canContinueAlone === true);
+        system.current = founder.process;
+        await group.settle(founder.room.continueAlone());
+        expect(await group.settle(group.request(founder, 'put'))).toBe(true);
+        group.open(friend);
+      }
     }));
 
   it('takes moves while a newcomer loads 1 MB over a slow link', () =>

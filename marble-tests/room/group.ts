@@ -22,7 +22,7 @@ import { expect } from 'vitest';
 import { clock } from '../../adapters/clock/clock.js';
 import { subjectChannel } from '../../adapters/network/channel/channel-network.js';
 import { electionTimes } from '../../adapters/room/limits.js';
-import type { Member, Room, RoomOptions, RoomStatus } from '../../adapters/room/room.js';
+import type { Member, Room, RoomOptions } from '../../adapters/room/room.js';
 import { room } from '../../adapters/room/room.js';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
 
@@ -125,7 +125,7 @@ class Group {
     const status$ = part((each) => each.status$);
     const changes = <T>(source$: Observable<T>) =>
       source$.pipe(sample(timer(998, 1000)), distinctUntilChanged());
-    const flag = (name: keyof RoomStatus) =>
+    const flag = (name: 'hasRival' | 'isConnected' | 'canContinueAlone' | 'shouldReload') =>
       changes(status$.pipe(map((status) => String(status[name])[0])));
     return {
       current,

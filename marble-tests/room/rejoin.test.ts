@@ -4,11 +4,11 @@ import { describe, it } from 'vitest';
 import { memoryStore } from '../../adapters/storage/memory-store.js';
 import { story } from './group.js';
 
-const rivals = (letters: string) => [...letters].map((each) => new RegExp(`^${each}: .*rejoin`));
-const withoutErase = () => {
-  const { erase: _, ...store } = memoryStore<Uint8Array, Uint8Array>();
-  return store;
-};
+const rivals = (letters: string) => Array.from(letters, (each) => new RegExp(`^${each}: .*rejoin`));
+const withoutErase = () => ({
+  ...memoryStore<Uint8Array, Uint8Array>(),
+  erase: undefined as never,
+});
 
 describe('rejoin', () => {
   it(
