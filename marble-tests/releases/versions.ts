@@ -73,4 +73,6 @@ export const releasesWithApps = all.slice(2);
 export const releasesWithFiles = all.slice(3);
 /** 0.5 and later: they also have triggers, and count the tries of passwords together. */
 export const releasesWithTriggers = all.slice(4);
+/** 0.5 and later: they also have rooms. */
+export const releasesWithRooms = all.slice(4);
 export const current = new Version('current', fileURLToPath(new URL('../../', import.meta.url)));

@@ -3,15 +3,18 @@ import 'fake-indexeddb/auto';
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import type { Observable } from 'rxjs';
-import { firstValueFrom, lastValueFrom, mergeMap } from 'rxjs';
+import { firstValueFrom, lastValueFrom, mergeMap, NEVER, tap } from 'rxjs';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import type { Member, Room } from '../../adapters/room/room.js';
+import { room } from '../../adapters/room/room.js';
+import { memoryStore } from '../../adapters/storage/memory-store.js';
 import { Snippets } from '../snippets.js';
 import { fakeLocks } from '../storage/fake-locks.js';
+import { sums } from './group.js';
 
 const page = new Snippets(['docs/ROOMS.md', 'README.md'], 'rooms');
-const [entering = '', ofRoom = '', ofOperator = ''] = page.programs;
+const [entering = '', narrating = '', ofRoom = '', ofOperator = ''] = page.programs;
 
 afterAll(() => page.remove());
 
@@ -41,6 +44,20 @@ it('shares one member, refuses a second tab, and returns to its data', async () 
   expect(await firstValueFrom(sum$)).toBe(42);
   await lastValueFrom(room$.pipe(mergeMap(({ leave }) => leave())));
   expect(await firstValueFrom(sum$)).toBe(42);
+});
+
+it('narrates each move', async () => {
+  const log = vi.spyOn(console, 'log').mockImplementation(() => undefined);
+  onTestFinished(() => log.mockRestore());
+  const { narrate } = await page.start<{ narrate: (game: unknown) => void }>(narrating, 'narrate');
+  const room$ = room({ ...sums, channels: NEVER, create: true, store: () => memoryStore() });
+  await firstValueFrom(
+    room$.pipe(
+      tap(narrate),
+      mergeMap(({ dispatch }) => Promise.all([dispatch(2), dispatch(3)])),
+    ),
+  );
+  expect(log.mock.calls).toEqual([['2 more makes 2'], ['3 more makes 5']]);
 });
 
 describe.each(Object.entries({ ofRoom, ofOperator }))('the diagram %s', async (name, text) => {

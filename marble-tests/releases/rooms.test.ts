@@ -1,0 +1,74 @@
+/** Rooms whose pages run different releases. */
+import { firstValueFrom, Subject, Subscription } from 'rxjs';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type * as Channels from '../../adapters/network/channel/channel-network.js';
+import type * as Rooms from '../../adapters/room/room.js';
+import type * as Memory from '../../adapters/storage/memory-store.js';
+import type { Version } from './versions.js';
+import { current, releasesWithRooms } from './versions.js';
+
+type Game = Rooms.Room<number, number, number, string>;
+type Options = Partial<Rooms.RoomOptions<number, number, number, string>>;
+
+function newRoom() {
+  const relay$ = new Subject<string>();
+  return async (version: Version, about: string, options: Options = {}) => {
+    const { room } = await version.import<typeof Rooms>('rxraft/room');
+    const { subjectChannel } = await version.import<typeof Channels>('rxraft/network/channel');
+    const { memoryStore } = await version.import<typeof Memory>('rxraft/storage/memory');
+    const tab = new Subscription();
+    onTestFinished(() => tab.unsubscribe());
+    const game = await new Promise<Game>((next, error) => {
+      const room$ = room({
+        name: 'game',
+        about,
+        channels: subjectChannel(relay$),
+        store: () => memoryStore(),
+        reducer: (sum: number, by: number) => ({ state: sum + by, result: sum + by }),
+        initialState: 0,
+        onWarning: () => undefined,
+        ...options,
+      });
+      tab.add(room$.subscribe({ next, error }));
+    });
+    return { game, tab };
+  };
+}
+
+const membersOf = async ({ members$ }: Game) =>
+  (await firstValueFrom(members$))
+    .map(({ about, isVoter, isOnline }) =>
+      isOnline ? (isVoter ? about.toUpperCase() : about) : '?',
+    )
+    .join('');
+
+describe.each(releasesWithRooms)('beside pages of $number', (older) => {
+  it('an older leader gives a guest no vote, and takes a member that rejoins', async () => {
+    const enter = newRoom();
+    const { game: host } = await enter(older, 'a', { create: true });
+    await host.dispatch(1);
+    const { game: guest } = await enter(current, 'b', { mayVote: false });
+    expect(await guest.dispatch(2)).toBe(3);
+    const { game: rival } = await enter(current, 'c', { create: true });
+    await rival.dispatch(100);
+    await rival.rejoin();
+    expect(await rival.dispatch(4)).toBe(7);
+    await expect.poll(() => membersOf(host), { timeout: 30_000 }).toBe('AbC');
+  });
+
+  it('older pages stay online in an idle room, and elect a leader when it goes', async () => {
+    const enter = newRoom();
+    const host = await enter(current, 'a', { create: true });
+    const { game: b } = await enter(older, 'b');
+    await b.dispatch(1);
+    const { game: c } = await enter(older, 'c');
+    await expect.poll(() => membersOf(c), { timeout: 30_000 }).toBe('ABC');
+    await expect.poll(() => membersOf(b), { timeout: 30_000 }).toBe('ABC');
+    let changes = -1;
+    b.members$.subscribe(() => (changes += 1));
+    await new Promise((resolve) => setTimeout(resolve, 9000));
+    expect([changes, await membersOf(b)]).toEqual([0, 'ABC']);
+    host.tab.unsubscribe();
+    expect(await c.dispatch(2)).toBe(3);
+  });
+});
