@@ -30,7 +30,7 @@ import { decodeState } from './state/decode-state.js';
 import type { HeapBudget, StateMemory } from './memory/heap-admission.js';
 import { HeapAdmission } from './memory/heap-admission.js';
 import { ReplayCheck } from './checks/replay-check.js';
-import { afterFirstVersion, switchVersions } from './version-switch.js';
+import { VersionSwitch } from './version-switch.js';
 
 /**
  * A reducer over a state that it never changes in place: snapshots are written while it works. The
@@ -128,11 +128,10 @@ export class ReducerMachine<State, Command, Result> implements Machine {
   }
 
   start(node: NodeView): Service {
-    const { versions } = this;
-    const log = afterFirstVersion(node, versions);
+    const versionSwitch = new VersionSwitch(node, this.versions, (text) => this.warn(text));
     const write: Service['write'] = (request, receiver) => {
       const admitted = node.isRepeated(request) ? receiver : this.admit(request.command, receiver);
-      if (admitted !== null) log(request, admitted);
+      if (admitted !== null) versionSwitch.write(request, admitted);
     };
     const isBehind = (): boolean => this.memory !== null && node.inherited() !== 'nothing';
     const replayed$ = node.tracker.applied$.pipe(
@@ -143,7 +142,7 @@ export class ReducerMachine<State, Command, Result> implements Machine {
       ...plainService(node),
       write: holdWrites(node, isBehind, write),
       duties: [
-        () => switchVersions(node, versions),
+        () => versionSwitch.run(),
         () => onEach(replayed$, () => this.memory?.heap.onLoaded?.()),
       ],
     };

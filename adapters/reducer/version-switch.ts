@@ -1,71 +1,156 @@
-/** The members agree on the version of the reducer. */
+/**
+ * The members agree on the version of the reducer. This file awaits no promise, so it also runs in
+ * a marble diagram.
+ */
 import type { Observable } from 'rxjs';
 import {
-  distinctUntilChanged,
+  BehaviorSubject,
+  catchError,
+  defer,
   EMPTY,
   exhaustMap,
+  finalize,
   ignoreElements,
-  map,
+  of,
+  retry,
   switchMap,
+  takeWhile,
+  tap,
   timer,
 } from 'rxjs';
+import { uniqueNodes } from '../../lib/cluster-config.js';
 import { errorMessage } from '../errors.js';
+import type { Members } from '../replica/formats.js';
 import { abilities, lacking } from '../replica/formats.js';
 import type { Service } from '../replica/machine.js';
-import type { VersionedState } from './state/versions.js';
 import type { NodeView } from '../replica/node-view.js';
+import { holdWrites } from '../replica/requests/held-writes.js';
+import type { VersionedState } from './state/versions.js';
 
 type Versions = VersionedState<unknown, never, unknown>;
 
 /** Between two rounds of questions. */
 const intervalMs = 1000;
 
-/**
- * While this node leads, asks all members which versions they can run, and activates the newest one
- * that all have.
- */
-export function switchVersions(node: NodeView, versions: Versions): Observable<never> {
-  return node.tracker.status$.pipe(
-    map(({ role }) => role === 'leader' && versions.logged < versions.newest),
-    distinctUntilChanged(),
-    switchMap((isDue) => (isDue ? timer(0, intervalMs, node.scheduler) : EMPTY)),
-    exhaustMap(() => proposeSwitch(node, versions)),
-    ignoreElements(),
-  );
-}
+/** How long commands wait for the answers of the members. Requests time out after 5 seconds. */
+const answerMs = 2000;
 
-async function proposeSwitch(node: NodeView, versions: Versions): Promise<void> {
-  const members = await node.askMembers();
-  const isCommon = (each: number): boolean =>
-    lacking(members, abilities.version(each)).length === 0;
-  let version = versions.newest;
-  while (version >= versions.oldest && !isCommon(version)) version -= 1;
-  if (version < versions.oldest || version <= versions.logged) return;
-  try {
-    // If `migrate` throws for this state, the switch would end all nodes.
-    versions.migrated();
-    await node.log.dispatch({ version });
-    versions.fault = null;
-  } catch (error) {
-    versions.fault = errorMessage(error);
+/**
+ * While this node leads, it asks all members which versions they can run, and activates the newest
+ * one that all have. The first commands of a new log wait for one such round:
+ *
+ *     commands   -1-2-------3-
+ *     round      -q--a---------      q: the question, a: the last answer
+ *     log        ----v-(12)-3-       v: the activation
+ *
+ * So do the first commands of a leader that is the only member, because it need not ask.
+ */
+export class VersionSwitch {
+  /** Logs a command. */
+  readonly write: Service['write'];
+  /** The round for which the first commands of this leadership wait. */
+  private readonly firstRound$ = new BehaviorSubject<'notBegun' | 'running' | 'done'>('notBegun');
+
+  constructor(
+    private readonly node: NodeView,
+    private readonly versions: Versions,
+    private readonly warn: (text: string) => void,
+  ) {
+    const { firstRound$ } = this;
+    const log: Service['write'] = (command, receiver) =>
+      node.log.requests.dispatch(command, receiver);
+    const hold = holdWrites(node, () => this.mustWait, log, firstRound$);
+    this.write = (command, receiver) => {
+      hold(command, receiver);
+      if (this.mustWait && firstRound$.value === 'notBegun') firstRound$.next('running');
+    };
   }
-}
 
-/**
- * Logs commands, after the oldest version of the reducer that this program has. A new log begins
- * with version 1, which the program may lack.
- */
-export function afterFirstVersion({ log }: NodeView, versions: Versions): Service['write'] {
-  const logVersion = async (): Promise<void> => {
-    // The log may have commands that are not applied yet.
-    await log.read();
-    if (versions.logged === 0) await log.dispatch({ version: versions.oldest });
-  };
-  return (command, receiver) => {
-    if (versions.logged > 0) return log.requests.dispatch(command, receiver);
-    logVersion().then(
-      () => log.requests.dispatch(command, receiver),
-      (error: unknown) => receiver.reject(error),
+  /** The duty. */
+  run(): Observable<never> {
+    const { firstRound$ } = this;
+    const rounds$ = firstRound$.pipe(
+      switchMap((round) => (round === 'running' ? this.firstRound() : this.regularRounds())),
+      finalize(() => firstRound$.next('notBegun')),
     );
-  };
+    return this.node.tracker.whileLeader(rounds$).pipe(ignoreElements());
+  }
+
+  private get isDue(): boolean {
+    return this.versions.logged < this.versions.newest;
+  }
+
+  private get mustWait(): boolean {
+    if (!this.isDue || this.firstRound$.value === 'done') return false;
+    return this.versions.isUnused || uniqueNodes(this.node.tracker.current.config).length === 1;
+  }
+
+  private regularRounds(): Observable<unknown> {
+    const { node } = this;
+    const round$ = this.afterRead(() => node.askMembers()).pipe(
+      switchMap((members) => this.activate(this.commonVersion(members) ?? 0)),
+      catchError(() => EMPTY),
+    );
+    return (this.isDue ? timer(0, intervalMs, node.scheduler) : EMPTY).pipe(
+      takeWhile(() => this.isDue),
+      exhaustMap(() => round$),
+    );
+  }
+
+  private firstRound(): Observable<unknown> {
+    const { node, versions } = this;
+    const begin = (members: Members): Observable<unknown> =>
+      // A log begins with version 1 unless it activates another, and this program may lack it.
+      this.activate(this.commonVersion(members) ?? versions.oldest).pipe(
+        tap(() => this.warnOfOldVersion(members)),
+      );
+    return this.afterRead(() => node.askMembers(timer(answerMs, node.scheduler))).pipe(
+      switchMap(begin),
+      retry({ delay: () => timer(intervalMs, node.scheduler) }),
+      tap(() => this.firstRound$.next('done')),
+    );
+  }
+
+  /** The log may have commands or an activation that are not applied yet. */
+  private afterRead(ask: () => Promise<Members>): Observable<Members> {
+    return defer(() => this.node.log.read()).pipe(switchMap(ask));
+  }
+
+  /** Null: the members are not known to share a version of this program. */
+  private commonVersion(members: Members): number | null {
+    const { oldest, newest } = this.versions;
+    const isCommon = (each: number): boolean =>
+      lacking(members, abilities.version(each)).length === 0;
+    let version = newest;
+    while (version >= oldest && !isCommon(version)) version -= 1;
+    return version < oldest ? null : version;
+  }
+
+  /** Emits when the version is active, or can't become so. Errors if the log does not take it. */
+  private activate(version: number): Observable<unknown> {
+    const { node, versions } = this;
+    if (version <= versions.logged) return of(null);
+    try {
+      // If `migrate` throws for this state, the switch would end all nodes.
+      versions.migrated();
+      versions.fault = null;
+    } catch (error) {
+      versions.fault = errorMessage(error);
+      return of(null);
+    }
+    return defer(() => node.log.dispatch({ version }));
+  }
+
+  private warnOfOldVersion(members: Members): void {
+    const { active, newest, isUnused } = this.versions;
+    if (!isUnused || active === newest) return;
+    const causes = lacking(members, abilities.version(newest)).map(
+      (id) => `${id} ${members.get(id) ? 'lacks it' : 'does not answer'}`,
+    );
+    this.warn(
+      `the new log begins with version ${active} of the reducer. Version ${newest} becomes ` +
+        `active when all members report it, but ${causes.join(', and ')}. To begin with it, ` +
+        'start all members with it before the first command',
+    );
+  }
 }

@@ -1,6 +1,24 @@
-/** Asks other nodes, outside of the Raft protocol. */
+/**
+ * Asks other nodes, outside of the Raft protocol. Operators take these promises as Observables, so
+ * the answers also arrive in a marble diagram.
+ */
+import type { Observable } from 'rxjs';
+import {
+  catchError,
+  defaultIfEmpty,
+  defer,
+  finalize,
+  forkJoin,
+  from,
+  map,
+  NEVER,
+  of,
+  switchMap,
+  takeUntil,
+} from 'rxjs';
 import { uniqueNodes } from '../../lib/cluster-config.js';
 import type { NodeId } from '../../lib/position.js';
+import { observablePromise } from '../clock/virtual-time.js';
 import type { Connection } from '../rpc/connection.js';
 import type { Members } from './formats.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
@@ -9,27 +27,32 @@ import type { ReplicaStatus } from './status.js';
 export type Connect = (id: NodeId) => Promise<Connection<NodeRequest, NodeAnswer>>;
 
 /** Asks another node. Null: it does not answer. */
-export async function statusOf(id: NodeId, connect: Connect): Promise<NodeStatus | null> {
-  try {
-    const connection = await connect(id);
-    try {
-      const answer = await connection.ask({ type: 'status' });
-      return answer.type === 'status' ? answer.status : null;
-    } finally {
-      connection.close();
-    }
-  } catch {
-    return null;
-  }
+export function statusOf(id: NodeId, connect: Connect): Promise<NodeStatus | null> {
+  const status$ = defer(() => connect(id)).pipe(
+    switchMap((connection) =>
+      defer(() => connection.ask({ type: 'status' })).pipe(finalize(() => connection.close())),
+    ),
+    map((answer) => (answer.type === 'status' ? answer.status : null)),
+    catchError(() => of(null)),
+  );
+  return observablePromise(status$);
 }
 
-export async function askMembers(
+/** Asks all other members. One that has not answered when `late$` emits counts as silent. */
+export function askMembers(
   { id, config }: ReplicaStatus,
   connect: Connect,
+  late$: Observable<unknown> = NEVER,
 ): Promise<Members> {
   const others = uniqueNodes(config).filter((each) => each !== id);
-  const statuses = await Promise.all(others.map((each) => statusOf(each, connect)));
-  return new Map(others.map((each, at) => [each, statuses[at] ?? null]));
+  const answers = others.map((each) =>
+    from(statusOf(each, connect)).pipe(takeUntil(late$), defaultIfEmpty(null)),
+  );
+  const members$ = forkJoin(answers).pipe(
+    defaultIfEmpty([]),
+    map((statuses) => new Map(others.map((each, at) => [each, statuses[at] ?? null]))),
+  );
+  return observablePromise(members$);
 }
 
 export function noAnswer(): Promise<null> {

@@ -1,14 +1,23 @@
 import type { Observable, ObservableInput } from 'rxjs';
 import { defer, from, switchMap, tap } from 'rxjs';
 import { warnOfPromise } from '../clock/diagram-promises.js';
+import { StoreError } from './store.js';
 
-/** Resolves when the stores of all ended subscriptions are closed. */
+/** How long a store that is still opening holds up the next one, which may have the same place. */
+const graceMs = 1000;
+
+/** Resolves when the store of each ended subscription is closed, or has opened for `graceMs`. */
 let closing: Promise<unknown> = Promise.resolve();
+
+/** The stores of ended subscriptions that took longer to open. Each resolves when it is closed. */
+const overdue = new Set<Promise<unknown>>();
 
 /**
  * Opens a store for each subscription, runs a node on it, and closes it at the end. Unlike `defer`,
  * it also closes a store whose node never ran, as when `switchMap` leaves while the store opens.
- * It first waits until the stores of ended subscriptions are closed.
+ *
+ * It first waits until the stores of ended subscriptions are closed, but only a second for one that
+ * is still opening. Until that one is closed, a StoreError 'locked' leads to another try.
  *
  *     const node$ = usingStore(
  *       () => indexedDbStore(options),
@@ -20,14 +29,52 @@ export function usingStore<Opened extends { close(): Promise<void> }, T>(
   run: (store: Opened) => ObservableInput<T>,
 ): Observable<T> {
   return defer(() => {
-    const opening = closing.then(() => open());
+    let hasEnded = false;
+    const turn = closing;
+    const opening = turn.then(() => openBesideOverdue(open, () => hasEnded));
     warnOfPromise(opening, 'usingStore', 'call memoryStore within defer');
     const close = (): void => {
-      const closed = opening.then((store) => store.close());
-      closing = Promise.allSettled([closing, closed]).then(() => undefined);
+      hasEnded = true;
+      const closed = Promise.allSettled([opening.then((store) => store.close())]);
+      const released = turn.then(async () => {
+        if (await settlesInGrace(opening)) return closed;
+        overdue.add(closed);
+        void closed.then(() => overdue.delete(closed));
+        return undefined;
+      });
+      closing = Promise.all([closing, released]).then(() => undefined);
     };
     // `finalize` would run after `catchError` or `concat` has subscribed to the next store.
     const closeAtEnd = tap<T>({ error: close, complete: close, unsubscribe: close });
     return from(opening).pipe(switchMap(run), closeAtEnd);
+  });
+}
+
+/** The place of a store is not known here, so an overdue store may be the holder of the lock. */
+async function openBesideOverdue<Opened>(
+  open: () => Promise<Opened>,
+  hasEnded: () => boolean,
+): Promise<Opened> {
+  for (;;) {
+    const holders = [...overdue];
+    try {
+      return await open();
+    } catch (error) {
+      const isLocked = error instanceof StoreError && error.reason === 'locked';
+      if (!isLocked || holders.length === 0) throw error;
+      await settlesInGrace(Promise.race(holders));
+      if (hasEnded()) throw error;
+    }
+  }
+}
+
+function settlesInGrace(promise: Promise<unknown>): Promise<boolean> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(resolve, graceMs, false);
+    const onSettled = (): void => {
+      clearTimeout(timer);
+      resolve(true);
+    };
+    promise.then(onSettled, onSettled);
   });
 }

@@ -32,7 +32,8 @@ export interface VersionedReducer<State, Command, Result> {
   /**
    * The number of this reducer, from 1 on. Raise it by 1 whenever the reducer does something else
    * with a command or a state, and keep the one before it in `previous`. The leader activates
-   * the new version on all nodes, at one place in the log, when all members can run it. Default 1.
+   * the new version on all nodes, at one place in the log, when all members can run it. A new log
+   * begins with it if all members report it before the first command. Default 1.
    */
   readonly version?: number;
   /**
@@ -82,6 +83,8 @@ export class VersionedState<State, Command, Result> {
   logged: number;
   /** Why the newest version can't be activated, as the leader has found out. Else null. */
   fault: string | null = null;
+  /** True until a reducer gets a command, or a snapshot replaces the state. */
+  isUnused = true;
   private readonly versions = new Map<number, PreviousReducer>();
   private readonly view: View;
   private held: { readonly state: unknown; readonly active: number } | null = null;
@@ -164,6 +167,7 @@ export class VersionedState<State, Command, Result> {
    */
   run(command: Command, at: CommandPosition): { readonly state: unknown; readonly result: Result } {
     const { reducer } = this.get(this.logged || 1);
+    this.isUnused = false;
     return (reducer as unknown as Reducer<unknown, Command, Result>)(this.state, command, at);
   }
 
@@ -186,6 +190,7 @@ export class VersionedState<State, Command, Result> {
     this.require(version);
     this.state = state;
     this.logged = version;
+    this.isUnused = false;
     this.lastMigrated = null;
   }
 
