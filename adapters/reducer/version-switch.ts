@@ -11,7 +11,9 @@ import {
   exhaustMap,
   finalize,
   ignoreElements,
+  map,
   of,
+  race,
   retry,
   switchMap,
   takeWhile,
@@ -87,24 +89,28 @@ export class VersionSwitch {
 
   private regularRounds(): Observable<unknown> {
     const { node } = this;
-    const round$ = this.afterRead(() => node.askMembers()).pipe(
+    const round$ = this.read().pipe(
+      switchMap(() => node.askMembers()),
       switchMap((members) => this.activate(this.commonVersion(members) ?? 0)),
       catchError(() => EMPTY),
     );
     return (this.isDue ? timer(0, intervalMs, node.scheduler) : EMPTY).pipe(
-      takeWhile(() => this.isDue),
+      map(() => this.isDue),
+      takeWhile(Boolean),
       exhaustMap(() => round$),
     );
   }
 
   private firstRound(): Observable<unknown> {
     const { node, versions } = this;
-    const begin = (members: Members): Observable<unknown> =>
+    const begin = (members: Members | null): Observable<unknown> =>
       // A log begins with version 1 unless it activates another, and this program may lack it.
-      this.activate(this.commonVersion(members) ?? versions.oldest).pipe(
+      this.activate((members && this.commonVersion(members)) ?? versions.oldest).pipe(
         tap(() => this.warnOfOldVersion(members)),
       );
-    return this.afterRead(() => node.askMembers(timer(answerMs, node.scheduler))).pipe(
+    const late$ = timer(answerMs, node.scheduler).pipe(map(() => null));
+    return this.read().pipe(
+      switchMap(() => race(node.askMembers(), late$)),
       switchMap(begin),
       retry({ delay: () => timer(intervalMs, node.scheduler) }),
       tap(() => this.firstRound$.next('done')),
@@ -112,8 +118,8 @@ export class VersionSwitch {
   }
 
   /** The log may have commands or an activation that are not applied yet. */
-  private afterRead(ask: () => Promise<Members>): Observable<Members> {
-    return defer(() => this.node.log.read()).pipe(switchMap(ask));
+  private read(): Observable<unknown> {
+    return defer(() => this.node.log.read());
   }
 
   /** Null: the members are not known to share a version of this program. */
@@ -141,12 +147,15 @@ export class VersionSwitch {
     return defer(() => node.log.dispatch({ version }));
   }
 
-  private warnOfOldVersion(members: Members): void {
+  /** Null: the answers came too late. */
+  private warnOfOldVersion(members: Members | null): void {
     const { active, newest, isUnused } = this.versions;
     if (!isUnused || active === newest) return;
-    const causes = lacking(members, abilities.version(newest)).map(
-      (id) => `${id} ${members.get(id) ? 'lacks it' : 'does not answer'}`,
-    );
+    const causes = members
+      ? lacking(members, abilities.version(newest)).map(
+          (id) => `${id} ${members.get(id) ? 'lacks it' : 'does not answer'}`,
+        )
+      : [`not all have answered within ${answerMs} ms`];
     this.warn(
       `the new log begins with version ${active} of the reducer. Version ${newest} becomes ` +
         `active when all members report it, but ${causes.join(', and ')}. To begin with it, ` +

@@ -32,6 +32,5 @@ export interface NodeView<S = unknown> {
   readonly inherited: () => Inherited;
   /** Whether the command only gets its first result again, and so needs no room. */
   readonly isRepeated: (command: LoggedCommand) => boolean;
-  /** A member that has not answered when `late$` emits counts as silent. */
-  readonly askMembers: (late$?: Observable<unknown>) => Promise<Members>;
+  readonly askMembers: () => Promise<Members>;
 }

@@ -180,6 +180,6 @@ function viewOf<S>(
     inherited: () => inheritedAfter(log.appliedIndex, core),
     isRepeated: ({ requestId }) =>
       typeof requestId === 'string' && replicated.sessions.hasCustomId(requestId),
-    askMembers: (late$) => askMembers(tracker.current, connect, late$),
+    askMembers: () => askMembers(tracker.current, connect),
   };
 }

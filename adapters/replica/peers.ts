@@ -2,20 +2,7 @@
  * Asks other nodes, outside of the Raft protocol. Operators take these promises as Observables, so
  * the answers also arrive in a marble diagram.
  */
-import type { Observable } from 'rxjs';
-import {
-  catchError,
-  defaultIfEmpty,
-  defer,
-  finalize,
-  forkJoin,
-  from,
-  map,
-  NEVER,
-  of,
-  switchMap,
-  takeUntil,
-} from 'rxjs';
+import { catchError, defaultIfEmpty, defer, finalize, forkJoin, map, of, switchMap } from 'rxjs';
 import { uniqueNodes } from '../../lib/cluster-config.js';
 import type { NodeId } from '../../lib/position.js';
 import { observablePromise } from '../clock/virtual-time.js';
@@ -38,17 +25,9 @@ export function statusOf(id: NodeId, connect: Connect): Promise<NodeStatus | nul
   return observablePromise(status$);
 }
 
-/** Asks all other members. One that has not answered when `late$` emits counts as silent. */
-export function askMembers(
-  { id, config }: ReplicaStatus,
-  connect: Connect,
-  late$: Observable<unknown> = NEVER,
-): Promise<Members> {
+export function askMembers({ id, config }: ReplicaStatus, connect: Connect): Promise<Members> {
   const others = uniqueNodes(config).filter((each) => each !== id);
-  const answers = others.map((each) =>
-    from(statusOf(each, connect)).pipe(takeUntil(late$), defaultIfEmpty(null)),
-  );
-  const members$ = forkJoin(answers).pipe(
+  const members$ = forkJoin(others.map((each) => statusOf(each, connect))).pipe(
     defaultIfEmpty([]),
     map((statuses) => new Map(others.map((each, at) => [each, statuses[at] ?? null]))),
   );

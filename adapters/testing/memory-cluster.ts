@@ -148,7 +148,7 @@ export class MemoryCluster<Node extends Member> {
       lost$.error(new ConnectionLost(to, cause));
     };
     const cut$ = this.isCut$(from, to).pipe(filter(Boolean), take(1));
-    cut$.subscribe(() => close('cut'));
+    const watch = cut$.subscribe(() => close('cut'));
     if (!isOpen) throw new ConnectionLost(to, 'cut', false);
     return {
       address: to,
@@ -169,7 +169,10 @@ export class MemoryCluster<Node extends Member> {
         return observablePromise(merge(decoded$, lost$).pipe(take(1)));
       },
       answers: () => NEVER,
-      close,
+      close: (cause) => {
+        watch.unsubscribe();
+        close(cause);
+      },
     };
   }
 }

@@ -89,6 +89,17 @@ describe('a new version of the reducer', () => {
     expect(await outcomeOf(firstValueFrom(node.select('sum')))).toBe(5);
   });
 
+  it('does not take a log that a snapshot has replaced for a new one', async () => {
+    const onWarning = vi.fn();
+    await outcomeOf(cluster.node('a').dispatch(5));
+    await outcomeOf(cluster.node('a').requests.answer({ type: 'snapshot' }, false));
+    await restart('a', { ...v2, onWarning });
+    await outcomeOf(cluster.node('a').requests.answer({ type: 'transfer', to: 'a' }, false));
+    expect((await cluster.leader()).id).toBe('a');
+    expect(await outcomeOf(cluster.node('a').dispatch(5))).toBe(10);
+    expect(onWarning).not.toHaveBeenCalled();
+  });
+
   it('can be rolled back until it is active', async () => {
     await outcomeOf(cluster.node('a').dispatch(5));
     for (const id of ['a', 'b']) await restart(id, v2);

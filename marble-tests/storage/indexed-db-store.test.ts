@@ -3,10 +3,10 @@
  * those of Chromium.
  */
 import { openDB } from 'idb';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { byteCodec } from '../../adapters/codec/values.js';
 import { crc32 } from '../../adapters/codec/checksum.js';
-import { indexedDbStore } from '../../adapters/storage/indexed-db-store.js';
+import { holdLock, indexedDbStore } from '../../adapters/storage/indexed-db-store.js';
 import type { StoreContent, Write } from '../../adapters/testing/storage-model.js';
 import { recoveredContent, nothing, applyWrite } from '../../adapters/testing/storage-model.js';
 import { storageAcceptance } from '../../adapters/testing/storage-acceptance.js';
@@ -108,6 +108,69 @@ type Delete = (key: Key) => Promise<unknown>;
 
 const text = (key: string): Key => new TextEncoder().encode(key);
 const record = (number: number): Key => Uint8Array.of(0x72, 0, 0, 0, 0, 0, 0, 0, number);
+
+describe('the wait for a lock on a busy page', () => {
+  const waitMs = 400;
+  const task = (): Promise<void> => new Promise((resolve) => setTimeout(resolve));
+  const compute = (): void => {
+    for (const end = performance.now() + 1.5 * waitMs; performance.now() < end;);
+  };
+
+  it('gets a lock that is free', async () => {
+    const waiting = holdLock(newDatabase(), 'here', waitMs);
+    compute();
+    const lock = await waiting;
+    expect(lock.isHeld).toBe(true);
+    lock.release();
+  });
+
+  it('gets a lock whose holder needs a further task of this page to release it', async () => {
+    const name = newDatabase();
+    const first = await holdLock(name, 'here', 0);
+    const waiting = holdLock(name, 'here', waitMs);
+    compute();
+    void task()
+      .then(task)
+      .then(() => first.release());
+    const lock = await waiting;
+    expect(lock.isHeld).toBe(true);
+    lock.release();
+  });
+
+  it('gets a lock whose grant arrives after all timers of the wait', async () => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    for (let round = 0; round < 50; round += 1) {
+      const name = newDatabase();
+      const waiting = holdLock(name, 'here', waitMs);
+      await Promise.resolve();
+      vi.runAllTimers();
+      const lock = await waiting;
+      expect(lock.isHeld).toBe(true);
+      lock.release();
+    }
+  });
+
+  it('leaves no timer, and is not ended by a waitMs beyond the range of timers', async () => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const name = newDatabase();
+    const first = await holdLock(name, 'here', 0);
+    const waiting = holdLock(name, 'here', Number.MAX_SAFE_INTEGER);
+    vi.advanceTimersByTime(3_600_000);
+    expect(vi.getTimerCount()).toBe(1);
+    first.release();
+    (await waiting).release();
+    expect(vi.getTimerCount()).toBe(0);
+  });
+
+  it("is not 'locked' if the browser refuses locks to the page", async () => {
+    const refusal = new DOMException('access is denied', 'SecurityError');
+    vi.spyOn(navigator.locks, 'request').mockRejectedValue(refusal);
+    const waiting = holdLock(newDatabase(), 'here', waitMs);
+    await expect(waiting).rejects.toMatchObject({ reason: 'failed', cause: refusal });
+  });
+});
 
 describe('a database', () => {
   it('is locked for a second store until the first is closed (G10)', async () => {

@@ -1,10 +1,12 @@
 /** Activates the format that the machine wants, when all members can read it. */
 import type { Observable } from 'rxjs';
 import {
+  catchError,
   distinctUntilChanged,
   EMPTY,
   exhaustMap,
   finalize,
+  from,
   ignoreElements,
   map,
   startWith,
@@ -21,15 +23,23 @@ const retryMs = 500;
 export function upgradeLog(node: OwnView): Observable<never> {
   const { tracker, log, scheduler, report } = node;
   const { format } = node.machine;
-  const propose = async (wanted: number): Promise<void> => {
-    // The log may have an upgrade that is not applied yet.
-    await log.read();
+  const proposeIfCommon = (wanted: number): Observable<unknown> => {
     const { config } = tracker.current;
-    const awaited = lacking(await node.askMembers(), abilities.logFormat(wanted));
-    report.onUpgradeAwaits(awaited);
-    if (format.active >= wanted || awaited.length > 0 || tracker.current.config !== config) return;
-    await log.dispatch({ upgrade: wanted });
+    return from(node.askMembers()).pipe(
+      map((members) => lacking(members, abilities.logFormat(wanted))),
+      switchMap((awaited) => {
+        report.onUpgradeAwaits(awaited);
+        const isCommon = awaited.length === 0 && tracker.current.config === config;
+        return isCommon && format.active < wanted ? log.dispatch({ upgrade: wanted }) : EMPTY;
+      }),
+    );
   };
+  // The log may have an upgrade that is not applied yet. An `await` would never end in a diagram.
+  const propose = (wanted: number): Observable<unknown> =>
+    from(log.read()).pipe(
+      switchMap(() => proposeIfCommon(wanted)),
+      catchError(() => EMPTY),
+    );
   const due$ = timer(0, retryMs, scheduler).pipe(
     map(() => format.wanted),
     takeWhile((wanted) => format.active < wanted),
@@ -41,7 +51,7 @@ export function upgradeLog(node: OwnView): Observable<never> {
     map(() => format.active < format.wanted),
     distinctUntilChanged(),
     switchMap((isDue) => (isDue ? tracker.whileLeader(due$) : EMPTY)),
-    exhaustMap((wanted) => propose(wanted).catch(() => undefined)),
+    exhaustMap(propose),
     ignoreElements(),
   );
 }
