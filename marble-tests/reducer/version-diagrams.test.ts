@@ -1,6 +1,6 @@
 /** The version with which a log begins, and its activation in virtual time. */
 import type { Observable } from 'rxjs';
-import { distinctUntilChanged, map, mergeMap, noop, Subject, switchMap, timer } from 'rxjs';
+import { delay, distinctUntilChanged, map, mergeMap, noop, Subject, switchMap, timer } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { subjectChannel } from '../../adapters/network/channel/channel-network.js';
 import { jobs, removeJob } from '../../adapters/recipes/jobs.js';
@@ -187,6 +187,20 @@ describe('an existing log', () => {
       cold('1s ba').subscribe((id) => restart(id, { ...v2, connect }, 3000));
       const answer$ = answers(cold('500ms x 3599ms y'), () => cluster.node('a'));
       expectObservable(answer$).toBe('500ms x 3900ms y', { x: 'x1', y: 'x1y1' });
+    }),
+  );
+
+  it(
+    'is not taken for a new one by a leader that has yet to apply its first command',
+    story(({ cold, expectObservable }) => {
+      const { cluster, restart } = clusterOf(v2, { link: () => delay(10) });
+      restart('a', v1);
+      answers(cold('1s x'), () => cluster.node('a')).subscribe({ error: noop });
+      cold('1015ms a', { a: ['a'] }).subscribe(cluster.cut$);
+      const answer$ = answers(cold('1100ms y'), () => cluster.node('b')).pipe(
+        switchMap((all) => timer(new Date(3000)).pipe(map(() => all))),
+      );
+      expectObservable(answer$).toBe('3s y', { y: 'x1y1' });
     }),
   );
 
