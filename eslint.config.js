@@ -56,7 +56,7 @@ const folders = [
   ['cli'],
   ['compat'],
   ['app'],
-  ['key-value', 'recipes', 'room'],
+  ['key-value', 'recipes', 'room', 'relay'],
   ['archive'],
   ['store', 'reducer'],
   ['server'],

@@ -2,6 +2,7 @@
 export const nodeOnly: readonly string[] = [
   './storage/disk',
   './replica',
+  './relay',
   './key-value/node',
   './app/node',
   './better-auth',

@@ -29,6 +29,7 @@ import { addMigrateCommand } from './migrate-command.js';
 import { addLabCommand } from './lab-command.js';
 import { addHistoryCommand } from './past/history-command.js';
 import { addVerifyCommand } from './past/verify-command.js';
+import { addRelayCommand } from './relay-command.js';
 import { addReplayCommand } from './replay-command.js';
 import { addRehearseCommand } from './rehearse-command.js';
 import { flushAndExit, exitCodes, reportPartialWrites } from './output.js';
@@ -208,6 +209,7 @@ const examples = `Examples:
   $ rxraft certs ./certs --peers …    for several hosts
   $ rxraft watch --prefix user/       print changes
   $ rxraft backup today.backup        see also restore
+  $ rxraft relay                      for rooms of pages
   $ rxraft simulate                   test in virtual time
   $ rxraft lab                        see how Raft works
 `;
@@ -258,6 +260,7 @@ async function main(): Promise<void> {
     .addHelpText('after', exitCodesHelp)
     .exitOverride();
   addServerCommands(program);
+  addRelayCommand(program);
   addKeyCommands(program);
   addListCommand(program);
   addTxnCommand(program);

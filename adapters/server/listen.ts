@@ -11,10 +11,10 @@ import type { TlsOptions } from 'node:tls';
 export class ListenError extends Error {
   override readonly name = 'ListenError';
 
-  constructor(address: string, cause: unknown) {
+  constructor(address: string, cause: unknown, program = 'node') {
     const { code } = cause as { readonly code?: unknown };
     const hints: Record<string, string> = {
-      EADDRINUSE: 'is in use: is this node running already? Stop it, or choose another port',
+      EADDRINUSE: `is in use: is this ${program} running already? Stop it, or choose another port`,
       EADDRNOTAVAIL: 'is not an address of this machine: choose another one',
       EACCES: 'needs more permissions: choose a port above 1023',
       ENOTFOUND: 'has an unknown host name: correct it, or use an IP address',
@@ -25,26 +25,27 @@ export class ListenError extends Error {
 }
 
 /** Connections that the system queues. Beyond them, a client waits a second and more to retry. */
-const backlog = 4096;
+export const backlog = 4096;
+
+export const httpTimeouts = {
+  headersTimeout: 5000,
+  // For a whole request with its body.
+  requestTimeout: 30_000,
+  // Most proxies close idle connections after 60 seconds. If this node was earlier, a proxy could
+  // send a request at that moment, and the request would be lost.
+  keepAliveTimeout: 75_000,
+  connectionsCheckingInterval: 1000,
+};
 
 /**
  * Resolves with a server that listens and does not handle requests yet. Rejects with a ListenError.
  * With `tls` it is an HTTPS server.
  */
 export function listen(address: string, tls?: TlsOptions): Promise<Server> {
-  const limits = {
-    headersTimeout: 5000,
-    // For a whole request with its body.
-    requestTimeout: 30_000,
-    // Most proxies close idle connections after 60 seconds. If this node was earlier, a proxy could
-    // send a request at that moment, and the request would be lost.
-    keepAliveTimeout: 75_000,
-    connectionsCheckingInterval: 1000,
-  };
   const server =
     tls === undefined
-      ? createServer(limits)
-      : createTlsServer({ ...limits, ...tls, handshakeTimeout: 5000 });
+      ? createServer(httpTimeouts)
+      : createTlsServer({ ...httpTimeouts, ...tls, handshakeTimeout: 5000 });
   server.on('tlsClientError', endHandshake);
   return new Promise((resolve, reject) => {
     const target = parseAddress(address);

@@ -97,8 +97,8 @@ function hideRoutes(server: Server): void {
   for (const other of server.rawListeners('upgrade') as (Handler & { listener?: Handler })[]) {
     if (ownListeners.has(other)) continue;
     const filtered: Handler = (request, ...rest) => {
-      const isOwn = offersWebSocket(request) && routers.get(server)?.routes.has(pathOf(request));
-      if (isOwn !== true) other.call(server, request, ...rest);
+      const isOwn = offersWebSocket(request) && routeOf(server, request) !== undefined;
+      if (!isOwn) other.call(server, request, ...rest);
     };
     // With `listener`, its owner can still remove it, as after `once`.
     ownListeners.add(Object.assign(filtered, { listener: other.listener ?? other }));
@@ -106,8 +106,23 @@ function hideRoutes(server: Server): void {
   }
 }
 
-function pathOf({ url = '' }: IncomingMessage): string {
+export function pathOf({ url = '' }: IncomingMessage): string {
   return url.split('?', 1)[0] ?? '';
+}
+
+/** For `claimPath`: stands for a path and all paths below it. No URL has this character. */
+export function pathsBelow(path: string): string {
+  return `${path.replace(/\/$/, '')}/…`;
+}
+
+/** The route of exactly this path, or else the nearest one above it. */
+function routeOf(server: Server, request: IncomingMessage): Handler | undefined {
+  const routes = routers.get(server)?.routes ?? new Map<string, Handler>();
+  const path = pathOf(request);
+  const [nearest = ''] = [...routes.keys()]
+    .filter((key) => key.endsWith('/…') && `${path}/`.startsWith(key.slice(0, -1)))
+    .sort((a, b) => b.length - a.length);
+  return routes.get(path) ?? routes.get(nearest);
 }
 
 function addRoute(server: Server, path: string, handler: Handler): () => void {
@@ -135,7 +150,7 @@ function addRouter(server: SelectiveServer): Router {
   const onUpgrade: Handler = (request, stream, head) => {
     // Node also emits requests that came before the connection was closed.
     if (stream.destroyed) return;
-    const found = routes.get(pathOf(request));
+    const found = routeOf(server, request);
     if (found !== undefined && offersWebSocket(request)) return found(request, stream, head);
     if (server.listenerCount('upgrade') > 1) return;
     if (!offersWebSocket(request)) return ignoreUpgrade(server, request, stream, head);

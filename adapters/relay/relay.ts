@@ -1,0 +1,112 @@
+/** The server of rooms: it passes each frame on to the other clients of the room. It needs Node. */
+import type { Server } from 'node:http';
+import { createServer } from 'node:http';
+import { Server as TlsServer } from 'node:tls';
+import type { Subscriber } from 'rxjs';
+import { Observable } from 'rxjs';
+import { ConfigError } from '../../lib/config.js';
+import { currentScheduler } from '../clock/turn-scheduler.js';
+import { claimPath, pathsBelow } from '../network/websocket/upgrade.js';
+import { isLoopback } from '../rpc/address.js';
+import type { Address } from '../server/listen.js';
+import { backlog, httpTimeouts, ListenError } from '../server/listen.js';
+import type { RelayEvent } from './events.js';
+import type { RelayOptions } from './options.js';
+import { checkOptions, listenAddressOf, relayLimitsOf } from './options.js';
+import { isAllowedOrigin } from './origins.js';
+import { Buffers } from './outbox.js';
+import { Rooms } from './rooms.js';
+
+export { ConfigError } from '../../lib/config.js';
+export { ListenError } from '../server/listen.js';
+export type { RelayClient, RelayEvent, RelayRefusalReason } from './events.js';
+export type { Admission, RelayLimits, RelayOptions } from './options.js';
+
+/**
+ * Each subscription is one relay. It passes each frame on to the other clients of the sender's
+ * room, in order, and stores nothing. Only the ping of a channel also returns to its sender. It
+ * never completes, and unsubscribing closes all connections. It errors with a ListenError if it
+ * can't listen, and with a ConfigError if the paths on `server` collide. Throws a ConfigError for
+ * an invalid option.
+ *
+ *     relay({ listen: '127.0.0.1:8081', origins: ['https://game.example'] }).subscribe((event) => {
+ *       if (event.type === 'refused') console.warn(event.text);
+ *     });
+ *
+ *     clients   ---a--b---x--a'--      x: a page of another origin; a': a leaves
+ *     relay     -l-c--c---r--d---      listening, connected, refused, closed
+ */
+export function relay(options: RelayOptions = {}): Observable<RelayEvent> {
+  checkOptions(options);
+  const { origins = [], path, admit = () => true } = options;
+  const address = listenAddressOf(options.listen);
+  const limits = relayLimitsOf(options.limits);
+  return new Observable((subscriber) => {
+    const server = options.server ?? ownServer(address, subscriber);
+    const rooms = new Rooms(
+      {
+        admit,
+        isAllowedOrigin: (request) => isAllowedOrigin(request, origins, isOnLoopback(server)),
+      },
+      {
+        limits,
+        scheduler: options.scheduler ?? currentScheduler(),
+        buffers: new Buffers(limits),
+        report: (event) => subscriber.next(event),
+      },
+    );
+    const release = claimPath(server, pathsBelow(path ?? '/'), rooms.onUpgrade.bind(rooms));
+    if (release === null) throw new ConfigError('path', 'another relay has it: choose another');
+    subscriber.add(release);
+    subscriber.add(() => rooms.stop());
+    if (path === undefined) refuseOtherEndpoints(server, subscriber);
+    const onListening = (): void => {
+      subscriber.next({ type: 'listening', url: urlOf(server, path ?? '') });
+    };
+    server.on('listening', onListening);
+    subscriber.add(() => server.off('listening', onListening));
+    if (server.listening) onListening();
+  });
+}
+
+/** Opens a server that ends with the subscriber. */
+function ownServer({ host, port }: Address, subscriber: Subscriber<RelayEvent>): Server {
+  const server = createServer(httpTimeouts, (_, response) => {
+    response.writeHead(426, { 'content-type': 'text/plain', connection: 'close' });
+    response.end('This is a relay of rxraft. Connect to it with a WebSocket.\n');
+  });
+  server.on('error', (error) => {
+    // A server that listens goes on after an error such as too many open files.
+    if (!server.listening) subscriber.error(new ListenError(joined(host, port), error, 'relay'));
+  });
+  subscriber.add(() => server.close().closeAllConnections());
+  return server.listen(port, host, backlog);
+}
+
+/** A relay on all paths would take the connections of other endpoints, whose paths are unknown. */
+function refuseOtherEndpoints(server: Server, subscriber: Subscriber<RelayEvent>): void {
+  const refuse = (): void => {
+    const text = 'the server has another WebSocket endpoint: give the relay a path such as /relay';
+    subscriber.error(new ConfigError('path', text));
+  };
+  const onListener = (event: unknown): void => void (event === 'upgrade' && refuse());
+  server.on('newListener', onListener);
+  subscriber.add(() => server.off('newListener', onListener));
+  if (server.listenerCount('upgrade') > 1) refuse();
+}
+
+function isOnLoopback(server: Server): boolean {
+  const address = server.address();
+  return typeof address === 'object' && address !== null && isLoopback({ host: address.address });
+}
+
+function urlOf(server: Server, path: string): string {
+  const address = server.address() ?? '';
+  if (typeof address === 'string') return `ws+unix:${address}:${path}`;
+  const scheme = server instanceof TlsServer ? 'wss' : 'ws';
+  return `${scheme}://${joined(address.address, address.port)}${path}`;
+}
+
+function joined(host: string, port: number): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+}
