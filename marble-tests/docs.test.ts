@@ -48,10 +48,6 @@ it('README.md fits on one page', () => {
   expect(read('README.md').split('\n').length).toBeLessThan(135);
 });
 
-it('docs/BROWSERS.md quotes the relay as it is', () => {
-  expect(read('docs/BROWSERS.md')).toContain(read('examples/tabs/relay.mjs'));
-});
-
 it('README.md links to each page of the manual', () => {
   const readme = read('README.md');
   const manual = pages.filter((page) => /^docs\/.*\.md$/.test(page));

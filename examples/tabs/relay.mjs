@@ -1,17 +1,16 @@
-// Passes each frame on to the other clients of its URL path. It refuses pages of other origins.
+/**
+ * `node relay.mjs [PORT] [ORIGIN]`: a relay for programs and for the pages of exactly these origins.
+ * New programs use `rxraft relay`, or import `rxraft/relay`.
+ */
 import { realpathSync } from 'node:fs';
-import { WebSocketServer } from 'ws';
+import { createServer } from 'node:http';
+import { relay as relayOn } from 'rxraft/relay';
 
-export function relay(where, origins) {
-  const verifyClient = ({ origin }) => origin === undefined || origins.includes(origin);
-  const server = new WebSocketServer({ ...where, verifyClient, maxPayload: 16 << 10 });
-  server.on('connection', (from, { url }) => {
-    from.room = url.split('?')[0];
-    const reads = (to) => to !== from && to.room === from.room && to.bufferedAmount < 4 << 20;
-    from.on('error', console.error).on('message', (data, binary) => {
-      for (const to of server.clients) if (reads(to)) to.send(data, { binary });
-    });
-  });
+/** `where` is `{ host, port }` or `{ server }`. */
+export function relay({ server, host, port, path = '/' }, origins) {
+  server ??= createServer((_, response) => response.writeHead(426).end()).listen(port, host);
+  const admit = ({ headers: { origin } }) => origin === undefined || origins.includes(origin);
+  relayOn({ server, path, origins: ['*'], admit }).subscribe();
 }
 
 const [, main, port = 8081, origin = 'http://127.0.0.1:8080'] = process.argv;

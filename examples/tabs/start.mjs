@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { basename, extname } from 'node:path';
 import { build, stop } from 'esbuild';
-import { relay } from './relay.mjs';
+import { relay } from 'rxraft/relay';
 
 function fail(cause) {
   console.error(`${cause}. Choose a port, as in: npm run example:tabs -- 8090`);
@@ -38,5 +38,5 @@ await once(server.listen(port, host.replace(/[[\]]/g, '')), 'listening').catch((
 // Browsers offer Web Locks, which the store needs, only on loopback or with https.
 const hosts = [host, '127.0.0.1', 'localhost'].filter((each) => each !== '0.0.0.0');
 const origins = hosts.map((each) => new URL(`http://${each}:${server.address().port}`).origin);
-relay({ server }, origins);
+relay({ server, origins }).subscribe();
 console.log(`Open ${origins[0]}/ to begin a mosaic. Ctrl-C stops the page and its relay.`);

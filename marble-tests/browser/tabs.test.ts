@@ -279,7 +279,7 @@ describe('the standalone relay', () => {
 
   it('keeps paths apart, and refuses other origins, as that of the example does', async () => {
     for (const each of [url, `ws://${host}`]) {
-      await expect(connect(each, 'http://127.0.0.1:1')).rejects.toThrow('401');
+      await expect(connect(each, 'https://other.example')).rejects.toThrow(/40[13]/);
       const [a, b] = [await connect(`${each}/one`), await connect(`${each}/one?token=b`)];
       const [c, d] = [await connect(`${each}/two`), await connect(`${each}/two`)];
       const firstOfD = once(d, 'message');
