@@ -19,6 +19,7 @@ import { loadPart } from './on-disk/load-part.js';
 import { restartPart } from './on-disk/restart-part.js';
 import { operatorPart } from './operator/part.js';
 import type { Part } from './part.js';
+import { relayPart } from './relay/part.js';
 import { Reporter } from './reporter.js';
 import type { Effort } from './rounds.js';
 import { full, quick } from './rounds.js';
@@ -49,6 +50,7 @@ export const parts: readonly Part[] = [
     appPart,
     boardPart,
     crowdPart,
+    relayPart,
     transfersPart,
     archivePart,
     capacityPart,
