@@ -42,6 +42,7 @@ export type RelayEvent =
 
 /** What the client is told. */
 export function causeOf(reason: RelayRefusalReason, limits: RelayLimits): string {
+  const { connectionsPerAddress, bufferedBytes } = limits;
   const causes: Record<RelayRefusalReason, string> = {
     origin: 'pages of this origin are not allowed',
     admit: 'the client is not admitted',
@@ -49,12 +50,12 @@ export function causeOf(reason: RelayRefusalReason, limits: RelayLimits): string
     admitMs: `the check of the admission took more than ${limits.admitMs} ms`,
     protocol: 'the client breaks the WebSocket protocol',
     connections: `the relay has its limit of ${limits.connections} connections`,
-    connectionsPerAddress: `the address has its limit of ${limits.connectionsPerAddress} connections`,
+    connectionsPerAddress: `the address has its limit of ${connectionsPerAddress} connections`,
     connectionsPerRoom: `the room has its limit of ${limits.connectionsPerRoom} connections`,
     rooms: `the relay has its limit of ${limits.rooms} rooms`,
     frameBytes: `a frame is longer than ${limits.frameBytes} bytes`,
-    bufferedBytes: `the client reads too slowly: more than ${limits.bufferedBytes} bytes wait for it`,
-    totalBufferedBytes: `the client reads too slowly, and the buffers of the relay are full`,
+    bufferedBytes: `the client reads too slowly: more than ${bufferedBytes} bytes wait for it`,
+    totalBufferedBytes: 'the client reads too slowly, and the buffers of the relay are full',
     pingMs: `the client has not answered a ping within ${limits.pingMs} ms`,
   };
   return causes[reason];

@@ -95,8 +95,8 @@ export function checkOptions({ listen, server, path, origins = [], admit }: Rela
   if (admit !== undefined && typeof admit !== 'function') {
     throw new ConfigError('admit', 'give a function that returns a room, true or false');
   }
-  if (!Array.isArray(origins as unknown)) throw new ConfigError('origins', 'give a list');
-  for (const origin of origins) {
+  if (!Array.isArray(origins)) throw new ConfigError('origins', 'give a list');
+  for (const origin of origins.map(String)) {
     const fault = origin === '*' ? null : validateAllowedOrigin(origin);
     if (fault !== null) throw new ConfigError('origins', fault);
   }

@@ -1,11 +1,11 @@
 /** Decides which web pages may connect to a relay. */
-import type { IncomingMessage } from 'node:http';
+import type { IncomingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';
 import { isLoopback } from '../rpc/address.js';
 
 /** Programs send no origin. A page can't set any of these headers on a WebSocket. */
 export function isAllowedOrigin(
-  { headers, socket }: Pick<IncomingMessage, 'headers' | 'socket'>,
+  { headers, socket }: { readonly headers: IncomingHttpHeaders; readonly socket: object },
   origins: readonly string[],
   isOnLoopback: boolean,
 ): boolean {

@@ -28,7 +28,7 @@ export class Pace {
     this.allowance -= bytes;
     if (this.allowance >= 0 || this.paused.has(sender)) return;
     this.paused.add(sender);
-    if (this.timer.closed) this.resumeWhenPaid();
+    if (this.timer.closed) this.wait();
     sender.pause();
   }
 
@@ -39,21 +39,21 @@ export class Pace {
 
   private fill(): void {
     const now = this.scheduler.now();
-    // The clock may be set back.
-    const earned = (Math.max(0, now - this.filledAt) * this.bytesPerSecond) / 1000;
+    const earned = ((now - this.filledAt) * this.bytesPerSecond) / 1000;
     this.allowance = Math.min(this.bytesPerSecond, this.allowance + earned);
     this.filledAt = now;
   }
 
-  /** A paused socket still delivers what it has read, so the debt can grow during the wait. */
-  private resumeWhenPaid(): void {
+  private wait(): void {
+    const waitMs = Math.ceil((-this.allowance * 1000) / this.bytesPerSecond);
+    this.timer = this.scheduler.schedule(() => this.onTimer(), waitMs);
+  }
+
+  /** A paused socket still delivers what it has read, so the excess can grow during the wait. */
+  private onTimer(): void {
     this.timer.unsubscribe();
     this.fill();
-    if (this.allowance < 0) {
-      const waitMs = Math.ceil((-this.allowance * 1000) / this.bytesPerSecond);
-      this.timer = this.scheduler.schedule(() => this.resumeWhenPaid(), waitMs);
-      return;
-    }
+    if (this.allowance < 0) return this.wait();
     for (const sender of this.paused) sender.resume();
     this.paused.clear();
   }

@@ -89,7 +89,9 @@ function refuseOtherEndpoints(server: Server, subscriber: Subscriber<RelayEvent>
     const text = 'the server has another WebSocket endpoint: give the relay a path such as /relay';
     subscriber.error(new ConfigError('path', text));
   };
-  const onListener = (event: unknown): void => void (event === 'upgrade' && refuse());
+  const onListener = (event: unknown): void => {
+    if (event === 'upgrade') refuse();
+  };
   server.on('newListener', onListener);
   subscriber.add(() => server.off('newListener', onListener));
   if (server.listenerCount('upgrade') > 1) refuse();

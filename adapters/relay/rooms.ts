@@ -172,7 +172,7 @@ function socketServer(limits: RelayLimits): WebSocketServer {
     // hold 10,000 frames, and all other rooms would wait until each member has been sent them.
     allowSynchronousEvents: false,
     closeTimeout: 5000,
-    WebSocket: ExplainingSocket as typeof WebSocket,
+    WebSocket: ExplainingSocket,
   };
   return new WebSocketServer(options);
 }

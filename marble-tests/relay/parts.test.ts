@@ -1,7 +1,6 @@
 /** The pace, the buffers, the origins and the output of a relay, without sockets. */
-import type { IncomingMessage } from 'node:http';
 import type { Observable } from 'rxjs';
-import { asyncScheduler, Subject } from 'rxjs';
+import { asyncScheduler, Subject, VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { refusalLines } from '../../adapters/cli/relay-command.js';
 import type { RelayEvent, RelayRefusalReason } from '../../adapters/relay/events.js';
@@ -32,6 +31,17 @@ describe('the pace of a room, at a byte per millisecond', () => {
   ])('%s', (_, sent, changes) =>
     marbles((m) => m.expect(paced(m.cold(sent))).toBeObservable(changes))(),
   );
+
+  it('resumes a sender whose excess is paid before it is paused', () => {
+    const scheduler = new VirtualTimeScheduler();
+    let now = 0;
+    scheduler.now = () => (now += 1);
+    const changes: string[] = [];
+    const sender = { pause: () => changes.push('pause'), resume: () => changes.push('resume') };
+    new Pace(1000, scheduler).charge(sender, 1001);
+    scheduler.flush();
+    expect(changes).toEqual(['pause', 'resume']);
+  });
 });
 
 describe('the buffers', () => {
@@ -104,7 +114,7 @@ it.each<[boolean, string | undefined, string, string]>([
 ])('allowed is %s for a page of %s that asks for %s: %s', (isAllowed, origin, host, how) => {
   const viaProxy = { host: '127.0.0.1:1', 'x-forwarded-host': host, 'x-forwarded-proto': 'https' };
   const headers = { origin, ...(how.includes('proxy') ? viaProxy : { host }) };
-  const request = { headers, socket: how === 'tls' ? { encrypted: true } : {} } as IncomingMessage;
+  const request = { headers, socket: how === 'tls' ? { encrypted: true } : {} };
   const origins = [how === 'any' ? '*' : 'https://listed.example'];
   expect(isAllowedOrigin(request, origins, how.includes('loopback'))).toBe(isAllowed);
 });

@@ -23,7 +23,7 @@ type Notes = Room<string, string, number>;
 function enter(channels: Observable<PeerChannel>, create: boolean): Promise<Notes> {
   const reducer = (all: string, more: string) => ({ state: all + more, result: all.length });
   const options = { name: 'notes', channels, reducer, initialState: '', create, timeoutMs: 60_000 };
-  const member$ = new ReplaySubject<Notes>();
+  const member$ = new ReplaySubject<Notes>(1);
   const running = room({ ...options, store: () => memoryStore() }).subscribe(member$);
   onTestFinished(() => running.unsubscribe());
   return firstValueFrom(member$);
@@ -128,7 +128,7 @@ describe('docs/RELAY.md', () => {
     await play(channelsOf(`http://${(await withTickets()).address}`, 'notes'));
   });
 
-  it.each(Object.entries(defaultLimits))('has the default of %s', (name, value) => {
+  it.each(Object.entries({ ...defaultLimits }))('has the default of %s', (name, value) => {
     expect(page.text).toMatch(new RegExp(`\`${name}\`.* ${value.toLocaleString('en-US')}[ .]`));
   });
 });
