@@ -80,11 +80,10 @@ export class Connection implements Sender {
     this.socket.resume();
   }
 
-  /** Sends the close frame if the socket takes it now, and does not wait for an answer. */
+  /** Sends the close frame. The caller destroys the socket without waiting for an answer. */
   stop(): void {
     this.end();
     this.socket.close(closeCode.goingAway, 'the relay is stopping');
-    this.socket.terminate();
   }
 
   private onFrame(data: Buffer, isBinary: boolean): void {
@@ -121,7 +120,5 @@ export class Connection implements Sender {
     this.pings.unsubscribe();
     this.outbox.close();
     this.room.pace.remove(this);
-    // The answer to the close frame must be read.
-    this.socket.resume();
   }
 }
