@@ -270,9 +270,9 @@ describe('the standalone relay', () => {
     return built.outputFiles[0]?.text ?? '';
   }
 
-  async function pageWith(content: string, hash = ''): Promise<Page> {
+  async function pageWith(content: string): Promise<Page> {
     // This address has the origin that the relay accepts, and runs no script.
-    const page = await visit(`${origin}/style.css${hash}`);
+    const page = await visit(`${origin}/style.css`);
     await page.addScriptTag({ content });
     return page;
   }
@@ -288,14 +288,6 @@ describe('the standalone relay', () => {
       c.send('two');
       expect(String((await firstOfD)[0])).toBe('two');
     }
-  });
-
-  it('serves the room of the README', async () => {
-    const program = await bundle('README.md', 'room(');
-    const pages = [await pageWith(program, '#host'), await pageWith(program)];
-    for (const page of pages) await expectText(page, 'body', /^0 clicks$/);
-    for (const page of pages) await page.click('body');
-    for (const page of pages) await expectText(page, 'body', /^2 clicks$/);
   });
 
   it('serves the operator of the manual', async () => {

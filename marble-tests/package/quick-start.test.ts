@@ -97,7 +97,7 @@ describe('the README', { timeout: sized({ gate: 400_000, campaign: 1_200_000 }) 
     expect(sbom).toContain('pkg:npm/ws@');
     if (process.env['SBOM']) writeFileSync(resolve(root, process.env['SBOM']), sbom);
 
-    const [program = ''] = blocks('js');
+    const program = blocks('js').find((text) => text.includes('replica(')) ?? '';
     const addresses = await freeAddresses(3);
     const here = program.replace(/127\.0\.0\.1:700(\d)/g, (_, n) => addresses[Number(n) - 1] ?? '');
     writeFileSync(join(home, 'counter.mjs'), here);

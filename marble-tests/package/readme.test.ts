@@ -1,8 +1,9 @@
 /**
- * Compiles the TypeScript of documents as a user would. `browser/tabs.test.ts` runs that of the
- * README, and `quick-start.test.ts` its commands and its JavaScript.
+ * Compiles the TypeScript of documents as a user would, and runs the loop of the README.
+ * `browser/readme.test.ts` runs its room, and `quick-start.test.ts` its commands and its replicas.
  */
-import { expect, it } from 'vitest';
+import { spawn } from 'node:child_process';
+import { expect, it, onTestFinished } from 'vitest';
 import { Snippets } from '../snippets.js';
 
 it.each(['README.md', 'docs/ROOMS.md', 'docs/SECURITY.md', 'docs/TESTING.md'])(
@@ -15,3 +16,23 @@ it.each(['README.md', 'docs/ROOMS.md', 'docs/SECURITY.md', 'docs/TESTING.md'])(
     expect(errors).toEqual([]);
   },
 );
+
+it('the loop of the README prints what its comment says, with any two winners', async () => {
+  const page = new Snippets('README.md', 'readme-loop');
+  const [, program = ''] = /```js\n([^`]*loop\([^]*?)```/.exec(page.text) ?? [];
+  const child = spawn(process.execPath, [page.write(program, 'loop', 'mjs')]);
+  onTestFinished(() => {
+    child.kill();
+    page.remove();
+  });
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) {
+    stream.on('data', (part) => (output += String(part)));
+  }
+  const [, comment = ''] = /\/\/ (.*)\n$/.exec(program) ?? [];
+  const withoutWinners = (text: string): string => text.replace(/\w (?=candidate|leader)/g, '');
+  await expect
+    .poll(() => withoutWinners(output.trim().split('\n').join(', ')))
+    .toBe(withoutWinners(comment));
+  expect(new Set(output.match(/\w leader/g)).size).toBe(2);
+});

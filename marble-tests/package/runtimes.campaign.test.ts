@@ -26,7 +26,8 @@ it.each([
   shell(`npm install --no-save --no-audit ${runtime}`, home);
   symlinkSync(root, join(home, 'node_modules/rxraft'));
   symlinkSync(join(root, 'node_modules/rxjs'), join(home, 'node_modules/rxjs'));
-  const [, text = ''] = /```js\n([^]*?)```/.exec(readFileSync(`${root}README.md`, 'utf8')) ?? [];
+  const readme = readFileSync(`${root}README.md`, 'utf8');
+  const [, text = ''] = /```js\n(import { replica }[^]*?)```/.exec(readme) ?? [];
   const addresses = await freeAddresses(3);
   const program = text.replace(/127\.0\.0\.1:700(\d)/g, (_, n) => addresses[Number(n) - 1] ?? '');
   writeFileSync(join(home, 'counter.mjs'), program);

@@ -1,4 +1,4 @@
-/** Runs the programs of docs/ROOMS.md, and the diagram of the README. */
+/** Runs the programs of docs/ROOMS.md. */
 import 'fake-indexeddb/auto';
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
@@ -10,8 +10,8 @@ import type { Member, Room } from '../../adapters/room/room.js';
 import { Snippets } from '../snippets.js';
 import { fakeLocks } from '../storage/fake-locks.js';
 
-const page = new Snippets(['docs/ROOMS.md', 'README.md'], 'rooms');
-const [entering = '', ofRoom = '', ofOperator = ''] = page.programs;
+const page = new Snippets('docs/ROOMS.md', 'rooms');
+const [entering = '', ofRoom = ''] = page.programs;
 
 afterAll(() => page.remove());
 
@@ -43,8 +43,8 @@ it('shares one member, refuses a second tab, and returns to its data', async () 
   expect(await firstValueFrom(sum$)).toBe(42);
 });
 
-describe.each(Object.entries({ ofRoom, ofOperator }))('the diagram %s', async (name, text) => {
+describe('the diagram', async () => {
   // A diagram throws where something is wrong; vitest requires an assertion.
-  beforeEach(() => expect(text).toContain('expectObservable('));
-  await page.start(text, name);
+  beforeEach(() => expect(ofRoom).toContain('expectObservable('));
+  await page.start(ofRoom, 'diagram');
 });

@@ -1,0 +1,127 @@
+/**
+ * Follows the tutorial for the operator in an empty folder, with the packed package. Only the port
+ * of the relay differs, and the id and process number of the leader.
+ */
+import { exec, spawn } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
+import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
+import { freeAddresses } from '../free-addresses.js';
+
+const root = fileURLToPath(new URL('../..', import.meta.url));
+const [address = ''] = await freeAddresses(1);
+const text = readFileSync(join(root, 'docs/OPERATOR-TUTORIAL.md'), 'utf8')
+  .replaceAll('127.0.0.1:8081', address)
+  .replace('npx rxraft relay', `npx rxraft relay --listen ${address}`);
+
+const cwd = temporaryFolder();
+const inherited = Object.entries(process.env).filter(
+  ([name]) => !/^(VITEST|npm_config_local_prefix)/.test(name),
+);
+const env = {
+  ...Object.fromEntries(inherited),
+  npm_config_audit: 'false',
+  npm_config_prefer_offline: 'true',
+  NO_COLOR: '1',
+};
+
+afterAll(cleanUp);
+
+async function shell(script: string): Promise<string> {
+  try {
+    return (await promisify(exec)(`set -e\n${script}`, { cwd, env })).stdout;
+  } catch (cause) {
+    throw new Error(`${String(cause)}\n${(cause as { stdout: string }).stdout}`, { cause });
+  }
+}
+
+/** Saves the programs of a step. Returns its commands, and the outputs that it shows. */
+function step(number: number): { commands: string; shown: string[] } {
+  const section = text.split(/^## /m).find((each) => each.startsWith(`${number}. `)) ?? '';
+  const blocks = (language: string): string[] =>
+    section.match(new RegExp(`(?<=\`\`\`${language}\n)[^]*?(?=\n\`\`\`)`, 'g')) ?? [];
+  for (const code of blocks('ts')) {
+    writeFileSync(join(cwd, code.slice('// '.length, code.indexOf('\n'))), code);
+  }
+  return { commands: blocks('sh').join('\n'), shown: blocks('text') };
+}
+
+/** A command that keeps running. */
+class Terminal {
+  output = '';
+  isRunning = true;
+
+  constructor(line: string) {
+    const child = spawn(line, { cwd, env, shell: true, detached: true });
+    for (const stream of [child.stdout, child.stderr]) {
+      stream.on('data', (part) => (this.output += String(part)));
+    }
+    child.on('close', () => (this.isRunning = false));
+    onTestFinished(() => {
+      if (this.isRunning) process.kill(-Number(child.pid), 'SIGKILL');
+    });
+  }
+
+  get sums(): number[] {
+    return (this.output.match(/(?<=: )\d+$/gm) ?? []).map(Number);
+  }
+
+  get role(): string | undefined {
+    return this.output.match(/follower|candidate|leader/g)?.at(-1);
+  }
+
+  /** Whether it has printed such lines in this order, with any id and any numbers. */
+  shows(lines = 'missing'): boolean {
+    const pattern = lines.replace(/^[abc]\b/gm, '[abc]').replace(/\d+/g, '\\d+');
+    return new RegExp(pattern.replaceAll('\n', '\n[^]*?')).test(this.output);
+  }
+}
+
+const poll = <T>(read: () => T) => expect.poll(read, { interval: 100 });
+
+it('leads from a diagram to three processes that survive a kill', async () => {
+  await shell(`cd ${root} && npm pack --silent --ignore-scripts --pack-destination ${cwd}`);
+  await shell(step(1).commands);
+
+  const election = step(2);
+  expect(await shell(election.commands)).toContain(election.shown.join());
+  const file = join(cwd, 'election.test.ts');
+  writeFileSync(file, readFileSync(file, 'utf8').replace('-s-v', '-s--'));
+  await expect(shell(election.commands)).rejects.toThrow('the stream differs from its diagram');
+
+  expect(step(3).commands).toBe('');
+  const processes = step(4);
+  const [relay, ...nodes] = processes.commands.split('\n').map((line) => new Terminal(line));
+  await poll(() => relay?.output).toContain(address);
+  await poll(() => nodes.map(({ sums }) => Math.max(...sums) >= 2)).toEqual([true, true, true]);
+  expect(nodes.some((node) => node.shows(processes.shown[0]))).toBe(true);
+
+  const partition = step(5);
+  expect(await shell(partition.commands)).toContain(partition.shown.join());
+
+  const { commands, shown } = step(6);
+  const [kill = '', restart = '', ...unread] = commands.split('\n');
+  expect(unread).toEqual([]);
+  const leader = await vi.waitUntil(() => nodes.find(({ role }) => role === 'leader'), 60_000);
+  const [, id = '', pid = ''] = /(\w) is process (\d+)/.exec(leader.output) ?? [];
+  await shell(kill.replace('4242', pid));
+  await poll(() => leader.isRunning).toBe(false);
+  const last = Math.max(...leader.sums);
+  const others = nodes.filter((node) => node !== leader);
+  await poll(() => Math.min(...others.map(({ sums }) => Math.max(...sums)))).toBeGreaterThan(last);
+  expect(others.some((node) => node.shows(shown[0]))).toBe(true);
+
+  const returned = new Terminal(restart.replace('main.ts a', `main.ts ${id}`));
+  await poll(() => returned.sums.at(-1) ?? 0).toBeGreaterThan(last);
+  expect(returned.shows(shown[1])).toBe(true);
+  expect(returned.sums[0], 'the sum from its folder').toBeGreaterThan(0);
+  for (const { sums, output } of [...nodes, returned]) {
+    expect(sums, output).toEqual(sums.toSorted((a, b) => a - b));
+  }
+
+  // An editor shows no error.
+  await shell(`${root}node_modules/.bin/tsc --noEmit`);
+});
