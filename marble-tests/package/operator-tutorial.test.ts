@@ -97,7 +97,7 @@ it('leads from a diagram to three processes that survive a kill', async () => {
   const [relay, ...nodes] = processes.commands.split('\n').map((line) => new Terminal(line));
   await poll(() => relay?.output).toContain(address);
   await poll(() => nodes.map(({ sums }) => Math.max(...sums) >= 2)).toEqual([true, true, true]);
-  expect(nodes.some((node) => node.shows(processes.shown[0]))).toBe(true);
+  await poll(() => nodes.some((node) => node.shows(processes.shown[0]))).toBe(true);
 
   const partition = step(5);
   expect(await shell(partition.commands)).toContain(partition.shown.join());
@@ -112,11 +112,11 @@ it('leads from a diagram to three processes that survive a kill', async () => {
   const last = Math.max(...leader.sums);
   const others = nodes.filter((node) => node !== leader);
   await poll(() => Math.min(...others.map(({ sums }) => Math.max(...sums)))).toBeGreaterThan(last);
-  expect(others.some((node) => node.shows(shown[0]))).toBe(true);
+  await poll(() => others.some((node) => node.shows(shown[0]))).toBe(true);
 
   const returned = new Terminal(restart.replace('main.ts a', `main.ts ${id}`));
   await poll(() => returned.sums.at(-1) ?? 0).toBeGreaterThan(last);
-  expect(returned.shows(shown[1])).toBe(true);
+  await poll(() => returned.shows(shown[1])).toBe(true);
   expect(returned.sums[0], 'the sum from its folder').toBeGreaterThan(0);
   for (const { sums, output } of [...nodes, returned]) {
     expect(sums, output).toEqual(sums.toSorted((a, b) => a - b));
