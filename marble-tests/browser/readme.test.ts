@@ -39,7 +39,7 @@ beforeAll(async () => {
   });
   await once(server.listen(Number(new URL(home).port), '127.0.0.1'), 'listening');
   browser = await engine.launch(chromium);
-  return () => Promise.all([browser.close(), server.close()]);
+  return () => browser.close().finally(() => server.close());
 });
 
 afterEach(() => Promise.all(browser.contexts().map((profile) => profile.close())));

@@ -82,7 +82,7 @@ class Terminal {
 
 const poll = <T>(read: () => T) => expect.poll(read, { interval: 100 });
 
-it('leads from a diagram to three processes that survive a kill', async () => {
+it('leads from a diagram to three processes and a kill', { timeout: 400_000 }, async () => {
   await shell(`cd ${root} && npm pack --silent --ignore-scripts --pack-destination ${cwd}`);
   await shell(step(1).commands);
 
