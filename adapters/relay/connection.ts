@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import type { SchedulerLike, Subscription } from 'rxjs';
 import type { WebSocket } from 'ws';
-import { decodeText } from '../network/channel/text-frames.js';
+import { decodeText, encodeText, relaySender } from '../network/channel/text-frames.js';
 import { closeCode, pulse } from '../network/websocket/connection.js';
 import type { RelayClient, RelayEvent, RelayRefusalReason } from './events.js';
 import { adviceOf, causeOf, pausedEvent, refusedEvent } from './events.js';
@@ -28,8 +28,13 @@ export interface Shared {
 /** A ping of a channel has about 25 bytes. Longer frames are not decoded. */
 const maxPingBytes = 80;
 
-function isChannelPing(data: Buffer): boolean {
-  return data.length <= maxPingBytes && decodeText(data)?.kind === 'ping';
+/** The answer to the ping of a channel, or null. It tells a lone page that the relay is there. */
+function pongTo(data: Buffer): string | null {
+  const text = data.length <= maxPingBytes ? decodeText(data) : null;
+  if (text?.kind !== 'ping') return null;
+  const pong = encodeText({ sender: relaySender, kind: 'pong', fields: [text.sender] });
+  // A WebSocketSubject parses each frame as JSON.
+  return data.toString().startsWith('"') ? JSON.stringify(pong) : pong;
 }
 
 export class Connection implements Sender {
@@ -89,11 +94,9 @@ export class Connection implements Sender {
   private onFrame(data: Buffer, isBinary: boolean): void {
     if (this.isEnded) return;
     const { connections } = this.room;
-    // Its own ping tells a page that is alone that the relay is there.
-    const isReturned = isChannelPing(data);
-    for (const to of connections) {
-      if (to !== this || isReturned) to.outbox.send(data, isBinary);
-    }
+    for (const to of connections) if (to !== this) to.outbox.send(data, isBinary);
+    const pong = pongTo(data);
+    if (pong !== null) this.outbox.send(Buffer.from(pong), isBinary);
     this.charge((data.length + frameOverhead) * connections.size);
   }
 

@@ -24,7 +24,7 @@ export type { Admission, RelayLimits, RelayOptions } from './options.js';
 
 /**
  * Each subscription is one relay. It passes each frame on to the other clients of the sender's
- * room, in order, and stores nothing. Only the ping of a channel also returns to its sender. It
+ * room, in order, and stores nothing. It also answers the ping of a channel itself. It
  * never completes, and unsubscribing closes all connections. It errors with a ListenError if it
  * can't listen, and with a ConfigError if the paths on `server` collide. Throws a ConfigError for
  * an invalid option.

@@ -29,14 +29,14 @@ describe('forwarding', () => {
     expect([await a.received(1), await d.received(1)]).toEqual([['answer'], ['two']]);
   });
 
-  it('returns only the ping of a channel to its sender', async () => {
+  it('answers only the ping of a channel', async () => {
     const at = await TestRelay.start();
     const [a, b] = [await at.join(), await at.join()];
     const pings = ['rxraft1 k3 ping', '"rxraft1 k3 ping"'];
     const others = ['ping', 'rxraft1 k3 pong ping', 'rxraft2 k3 ping', 'rxraft1 ping piece 0 1 0'];
     for (const text of [...others, ...pings]) a.send(text);
     expect(await b.received(6)).toEqual([...others, ...pings]);
-    expect(await a.received(2)).toEqual(pings);
+    expect(await a.received(2)).toEqual(['rxraft1 relay pong k3', '"rxraft1 relay pong k3"']);
   });
 
   it('serves plain clients of rxjs/webSocket', async () => {
@@ -134,7 +134,7 @@ describe('admit', () => {
     a.send('one');
     expect(await b.received(1)).toEqual(['one']);
     c.send('rxraft1 c ping');
-    expect(await c.received(1)).toEqual(['rxraft1 c ping']);
+    expect(await c.received(1)).toEqual(['rxraft1 relay pong c']);
   });
 
   const error = new Error('SECRET');
