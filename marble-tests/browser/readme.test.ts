@@ -26,7 +26,8 @@ beforeAll(async () => {
 });
 
 beforeAll(async () => {
-  const [program = ''] = new Snippets('README.md', 'readme-room').programs;
+  const { programs } = new Snippets('README.md', 'readme-room');
+  const program = programs.find((each) => each.includes('room(')) ?? '';
   const contents = program.replace('127.0.0.1:8081', relayAddress);
   const stdin = { contents, resolveDir: root, loader: 'ts' } as const;
   const { outputFiles } = await build({ stdin, bundle: true, write: false, format: 'esm' });
