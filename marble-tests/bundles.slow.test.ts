@@ -2,12 +2,12 @@
  * Bundles each entry point of the package for browsers, and measures the size. Only some entry
  * points may need modules of Node. `npm run size` prints the sizes.
  */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
-import type { BuildFailure } from 'esbuild';
+import type { BuildFailure, Metafile } from 'esbuild';
 import { build } from 'esbuild';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { nodeOnly } from './node-only.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -70,6 +70,72 @@ describe('a bundle for browsers', () => {
       expect(failure.join()).toContain('Could not resolve "node:');
     },
   );
+});
+
+describe('a page with a room', () => {
+  const page = `
+    import { switchMap, tap } from 'rxjs';
+    import { webSocketChannel } from '${entryPoints.get('./network/channel')}';
+    import { room } from '${entryPoints.get('./room')}';
+
+    const channels = webSocketChannel('ws://127.0.0.1:8081');
+    const reducer = (sum, by) => ({ state: sum + by, result: sum + by });
+    room({ name: 'clicks', channels, reducer, initialState: 0, create: confirm('Host?') })
+      .pipe(
+        tap(({ dispatch }) => (document.onclick = () => dispatch(1).catch(console.error))),
+        switchMap(({ state$ }) => state$),
+      )
+      .subscribe((sum) => (document.body.textContent = sum + ' clicks'));`;
+
+  let gzipBytes = 0;
+  let bytesByFile: Metafile['outputs'][string]['inputs'] = {};
+  beforeAll(async () => {
+    const { outputFiles, metafile } = await build({
+      stdin: { contents: page, resolveDir: root },
+      absWorkingDir: root,
+      bundle: true,
+      minify: true,
+      write: false,
+      metafile: true,
+      format: 'esm',
+      platform: 'browser',
+      target: 'es2022',
+    });
+    gzipBytes = gzipSync(outputFiles[0]?.contents ?? '', { level: 9 }).length;
+    bytesByFile = Object.values(metafile.outputs)[0]?.inputs ?? {};
+  });
+
+  it('is less than 115 kB, minified and gzipped, with rxjs', () => {
+    show('a page with a room, and rxjs', gzipBytes);
+    expect(bytesByFile['adapters/replica/node.ts']?.bytesInOutput).toBeGreaterThan(0);
+    expect(gzipBytes).toBeLessThan(115_000);
+  });
+
+  it.each([
+    'reducer/memory/heap-admission',
+    'replica/duties/address-book',
+    'replica/duties/administration',
+    'replica/duties/history-naming',
+    'replica/duties/loading-priority',
+    'replica/duties/member-limits',
+    'replica/duties/membership',
+    'replica/duties/rejoin',
+    'replica/file/checkpoint',
+    'replica/file/file-keeper',
+    'replica/file/filed-state',
+    'replica/file/rebuild',
+    'replica/file/snapshot-check',
+    'replica/recent-commands',
+    'replica/start/rules',
+    'replica/state/budget',
+    'replica/state/committed-log',
+    'replica/watch',
+    'server/host',
+  ])('has nothing of %s', (name) => {
+    const file = `adapters/${name}.ts`;
+    expect(existsSync(`${root}/${file}`)).toBe(true);
+    expect(bytesByFile[file]?.bytesInOutput ?? 0).toBe(0);
+  });
 });
 
 it('the command line loads the core, server, disk store and simulator only on demand', async () => {

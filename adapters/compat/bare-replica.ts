@@ -3,6 +3,7 @@ import { ConfigError } from '../../lib/config.js';
 import type { NodeId } from '../../lib/position.js';
 import type * as current from '../reducer/custom-replica.js';
 import { startCustomReplica } from '../reducer/start-custom.js';
+import { clientExtensions } from '../replica/extensions.js';
 import { startPolicyOf } from '../replica/start/custom-policy.js';
 import { firstCodecs } from './first-codecs.js';
 import { FirstMachine } from './first-machine.js';
@@ -56,6 +57,7 @@ export function bareReplica<State, Command, Result>(
         limits: currentLimits(options.limits),
         codecs,
         startPolicy: startPolicyOf(options.startRules),
+        extensions: clientExtensions,
         // The program can subscribe before the node starts.
         store: Promise.resolve(store),
         connect: connect && (async (id) => currentConnection(await connect(id), codecs.results)),

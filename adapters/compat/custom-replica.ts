@@ -4,6 +4,7 @@ import type { ReplicaCodecs } from '../reducer/codecs.js';
 import type { ReducerMachine } from '../reducer/machine.js';
 import { reducerMachine } from '../reducer/machine.js';
 import type { StateMemory } from '../reducer/memory/heap-admission.js';
+import { heapLimit } from '../reducer/memory/heap-admission.js';
 import type { ReducerOptions } from '../reducer/options.js';
 import type { VersionedState } from '../reducer/state/versions.js';
 import { logFormats } from '../replica/formats.js';
@@ -36,7 +37,7 @@ export function reducerApplication<State, Command, Result>(
   readonly application: ReducerApplication<State, Command, Result>;
   readonly codecs: ReplicaCodecs<Command, Result>;
 } {
-  const machine = reducerMachine(options, memory);
+  const machine = reducerMachine(options, memory && heapLimit(memory));
   const { format, codecs } = machine;
   const upgrade = {
     get isDone(): boolean {

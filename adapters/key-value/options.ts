@@ -29,7 +29,7 @@ const ofReducer = 'only replica() has this option: remove it';
 const internal = 'there is no such option: remove it';
 
 /** The type requires an entry for each option that the inner layers gain. */
-const refusals: Record<Foreign, string> = {
+const refusals: Record<Foreign | 'addresses', string> = {
   authorize: 'only replica() has this option: give clients roles and prefixes of keys instead',
   ...{ reducer: ofReducer, initialState: ofReducer, version: ofReducer, previous: ofReducer },
   ...{ migrate: ofReducer, allowReplayDifferences: ofReducer, codecs: ofReducer },

@@ -3,6 +3,7 @@
  * well.
  * `replica` brings a disk and a port, for Node.
  */
+import { clientExtensions } from '../replica/extensions.js';
 import { startPolicyOf } from '../replica/start/custom-policy.js';
 import type { Returning } from '../state-machine/options.js';
 import type { CustomReplica, CustomReplicaOptions } from './options.js';
@@ -44,5 +45,6 @@ export function customReplica<
   return startCustomReplica<State, Command, Result | Returned['result']>({
     ...options,
     startPolicy,
+    extensions: clientExtensions,
   });
 }

@@ -10,6 +10,7 @@ import { hostOptionsOf } from '../server/program-options.js';
 import { replicaOn } from './handle.js';
 import type { ReducerMachine } from './machine.js';
 import { reducerMachine } from './machine.js';
+import { heapLimit } from './memory/heap-admission.js';
 import { sharedStateSize } from './memory/heap.js';
 import type { Authorize } from '../server/security/rights.js';
 import { kindOf } from '../replica/protocol.js';
@@ -68,7 +69,7 @@ export function hostReplica<State, Command, Result>(
     (): unknown => machine.versions.state,
   );
   const memory = { heap, capacity: heap, shrinksState: options.shrinksState };
-  const machine = reducerMachine(options, memory, Kind);
+  const machine = reducerMachine(options, heapLimit(memory), Kind);
   const { codecs } = machine;
   if (machine.isMeasurable) sharedStateSize().track(machine);
   else if (maxStateBytes !== undefined) {

@@ -25,10 +25,8 @@ import { ReducerFormat, withFormat } from './state/active-format.js';
 import type { VersionedReducer } from './state/versions.js';
 import { VersionedState } from './state/versions.js';
 import type { Capacity } from '../replica/state/budget.js';
-import { budgetNotice, onNode } from '../replica/state/budget.js';
 import { decodeState } from './state/decode-state.js';
-import type { HeapBudget, StateMemory } from './memory/heap-admission.js';
-import { HeapAdmission } from './memory/heap-admission.js';
+import type { HeapAdmission, HeapBudget, HeapLimit, StateMemory } from './memory/heap-admission.js';
 import { ReplayCheck } from './checks/replay-check.js';
 import { afterFirstVersion, switchVersions } from './version-switch.js';
 
@@ -50,16 +48,17 @@ export class ReducerMachine<State, Command, Result> implements Machine {
   private readonly purity: PurityWarning;
   private readonly slowReducer: SlowReducerWarning;
   private readonly admission: HeapAdmission<Command> | null;
+  private readonly memory: StateMemory<Command> | null;
   /** Caches the bytes of the results null, undefined, true and false. */
   private readonly constantResults = new Map<Result, Uint8Array>();
   private hasMisread = false;
 
-  /** Throws a ConfigError. `memory`: see `StateMemory`. Default: it is unlimited. */
+  /** Throws a ConfigError. Without a `limit`, the state may take any memory. */
   constructor(
     reducer: VersionedReducer<State, Command, Result>,
     readonly codecs: ReplicaCodecs<Command, Result>,
     private readonly onWarning: (text: string) => void = () => undefined,
-    private readonly memory: StateMemory<Command> | null = null,
+    limit: HeapLimit<Command> | null = null,
   ) {
     const warn = (text: string): void => this.warn(text);
     this.versions = new VersionedState(reducer, this.freezes);
@@ -76,7 +75,8 @@ export class ReducerMachine<State, Command, Result> implements Machine {
       warn,
     });
     this.slowReducer = new SlowReducerWarning(warn);
-    this.admission = memory && new HeapAdmission(memory, codecs.commands, warn);
+    this.admission = limit && limit(codecs.commands, warn);
+    this.memory = this.admission?.memory ?? null;
   }
 
   /** The state, migrated to the newest version of the reducer. */
@@ -98,10 +98,7 @@ export class ReducerMachine<State, Command, Result> implements Machine {
   }
 
   get notice(): string | undefined {
-    const { budget } = this;
-    if (budget === undefined) return undefined;
-    const remedy = `shrink the state, or ${onNode(`raise ${budget.setting}`, budget.node)}`;
-    return budgetNotice(budget, remedy, budget.node);
+    return this.admission?.notice;
   }
 
   apply(bytes: Uint8Array, at: CommandPosition): Applied {
@@ -233,12 +230,12 @@ export class ReducerMachine<State, Command, Result> implements Machine {
 /** Throws a ConfigError. `Kind`: a subclass with other rules. */
 export function reducerMachine<State, Command, Result>(
   options: ReducerOptions<State, Command, Result>,
-  memory: StateMemory<Command> | null = null,
+  limit: HeapLimit<Command> | null = null,
   Kind: typeof ReducerMachine = ReducerMachine,
 ): ReducerMachine<State, Command, Result> {
   const { onWarning = (text) => console.warn(`rxraft: ${text}`) } = options;
   try {
-    const machine = new Kind(options, codecsOf(options.codecs), onWarning, memory);
+    const machine = new Kind(options, codecsOf(options.codecs), onWarning, limit);
     const [own, migrated] = [options.initialState, machine.state].map((state) =>
       checksumOf(machine.piecesOf(state)),
     );

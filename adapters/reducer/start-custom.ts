@@ -19,7 +19,7 @@ import { ofType } from '../../lib/selectors.js';
 /** Throws a ConfigError. */
 export function startCustomReplica<State, Command, Result>(
   options: Omit<CustomReplicaOptions<State, Command, Result>, 'startRules'> &
-    Pick<CustomNodeOptions, 'startPolicy' | 'steering'>,
+    Pick<CustomNodeOptions, 'startPolicy' | 'steering' | 'extensions'>,
   Kind?: typeof ReducerMachine,
 ): CustomReplica<State, Command, Result> {
   for (const name of ['initialVoters', 'store', 'network'] as const) {

@@ -3,6 +3,7 @@ import { nodeTime } from '../clock/node-time.js';
 import { inlineSnapshots } from '../codec/snapshot-store.js';
 import type { Store } from '../storage/store.js';
 import { customNetwork } from './custom-network.js';
+import type { Extensions } from './extensions.js';
 import type { Devices, NodeEndpoint, NodeOptions, OpenDevices } from './options.js';
 import type { StartedNode } from './replica-node.js';
 import { ReplicaNode } from './replica-node.js';
@@ -20,6 +21,8 @@ export interface CustomNodeOptions extends NodeOptions, Pick<Devices, 'network' 
   readonly store: () => Store<Bytes, Bytes> | Promise<Store<Bytes, Bytes>>;
   /** Default: the node starts at once, and trusts each vote. */
   readonly startPolicy?: StartPolicy | undefined;
+  /** Default: none, as in a room. */
+  readonly extensions?: Extensions;
 }
 
 export interface CustomNode extends StartedNode {
@@ -31,7 +34,7 @@ export function startCustomNode(options: CustomNodeOptions): CustomNode {
   const { machine, duties, startPolicy } = options;
   const { upkeep } = nodeTime(options.scheduler);
   const peers = customNetwork(options, upkeep, (text) => machine.warn(text));
-  const node = new ReplicaNode({ ...options, connect: peers.connect });
+  const node = new ReplicaNode({ ...options, connect: peers.connect }, options.extensions);
   const devicesOf = (store: Store<Bytes, Bytes>): Devices => ({
     store: { ...store, snapshots: inlineSnapshots },
     network: peers.network,

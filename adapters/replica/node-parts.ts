@@ -2,7 +2,7 @@
 import type { Observable } from 'rxjs';
 import type { Adapters } from '../../lib/loop.js';
 import type { NodeTime } from '../clock/node-time.js';
-import type { AddressBook } from './duties/address-book.js';
+import type { Addresses } from './duties/address-book.js';
 import type { NodeOptions } from './options.js';
 import type { Connect } from './peers.js';
 import type { RecentCommands } from './recent-commands.js';
@@ -17,8 +17,9 @@ export interface NodeParts extends NodeTime {
   readonly clock: Adapters['clock'];
   readonly tracker: StatusTracker;
   readonly replicated: ReplicatedState;
-  readonly recent: RecentCommands;
-  readonly addresses: AddressBook;
+  /** Undefined: the node answers no watches. */
+  readonly recent: RecentCommands | undefined;
+  readonly addresses: Addresses;
   readonly connect: Connect;
   /** Emits when a follower waits for the newest commit index. */
   readonly commitAwaited$: Observable<void>;

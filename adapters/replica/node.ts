@@ -4,19 +4,15 @@ import { delayWhen, EMPTY, identity, mergeWith, pipe, race, Subject, takeUntil, 
 import type { Action } from '../../lib/action.js';
 import type { Priority } from '../../lib/config.js';
 import type { Input } from '../../lib/input.js';
+import type { Adapters } from '../../lib/loop.js';
 import { loop } from '../../lib/loop.js';
 import { alongside, onEach } from './duties/duty.js';
-import { nameHistory } from './duties/history-naming.js';
-import { startPriority } from './duties/loading-priority.js';
-import { priorities } from './duties/loading.js';
-import { MemberLimits } from './duties/member-limits.js';
-import { MembershipChanger } from './duties/membership.js';
-import { membershipDuties, ownDuties } from './duties/own-duties.js';
+import type { MemberLimits } from './duties/member-limits.js';
+import { ownDuties } from './duties/own-duties.js';
 import type { OwnView } from './duties/own-view.js';
-import { readinessOf } from './duties/promotion.js';
+import type { Extensions } from './extensions.js';
 import type { Checkpoint } from './file/checkpoint.js';
 import type { FiledState } from './file/filed-state.js';
-import { checkSnapshot } from './file/snapshot-check.js';
 import type { NodeParts } from './node-parts.js';
 import type { NodeView } from './node-view.js';
 import type { Consensus, Core } from './operators/core.js';
@@ -25,11 +21,9 @@ import { afterHandOver } from './operators/hand-over.js';
 import { holdCommandsDuring } from './operators/holding.js';
 import { Patience } from './operators/patience.js';
 import type { Batch } from './operators/unloading.js';
-import { loadOutgoingEntries } from './operators/unloading.js';
 import type { Devices } from './options.js';
-import { askMembers, noAnswer } from './peers.js';
+import { askMembers } from './peers.js';
 import { LeaderRequests } from './requests/leader-requests.js';
-import { archiveDuty } from './state/committed-log.js';
 import type { StoredIndexes } from './state/log-indexes.js';
 import { inheritedAfter, storedIndexes } from './state/log-indexes.js';
 import type { NodeState } from './state/node-state.js';
@@ -53,15 +47,20 @@ export interface RunningNode {
 
 export function buildNode<S>(
   parts: NodeParts,
+  extensions: Extensions,
   devices: Devices<S>,
   checkpoint: Checkpoint | null,
 ): RunningNode {
-  const { options, tracker, addresses, scheduler, upkeep, stop$ } = parts;
+  const { options, tracker, scheduler, upkeep, stop$ } = parts;
+  const { Administration, largeData, nameHistory, archiveDuty } = extensions;
   const { store, network, duties } = devices;
   const { recovered, reader } = store;
-  const state = nodeState(parts, store, checkpoint);
+  const state = nodeState(parts, largeData, store, checkpoint);
   const { log, filed, saved, snapshots, storage, adapter, progress$ } = state;
-  const priority = reader ? startPriority(tracker.current.priority, recovered) : options.priority;
+  const priority =
+    reader && largeData
+      ? largeData.startPriority(tracker.current.priority, recovered)
+      : options.priority;
   const core = coreOf(
     { ...options, priority },
     store,
@@ -69,17 +68,17 @@ export function buildNode<S>(
     parts.commitAwaited$,
   );
   const stored = storedIndexes(recovered);
-  addresses.readLog(recovered.entries);
 
   const input$ = new Subject<Input<Batch, S>>();
   const action$ = new Subject<Action<Batch, S>>();
   const node: OwnView<S> = {
-    ...viewOf(parts, state, core.node),
+    ...viewOf(parts, extensions, state, core.node),
     stored,
     input$: input$.asObservable(),
     action$: action$.asObservable(),
   };
   const { limits } = node;
+  const administration = Administration && new Administration(node, options.identity !== undefined);
   const own = options.machine.start(node);
   const started = limits?.serve(own, node) ?? own;
   const service = filed?.serve(started, () => core.node.log) ?? started;
@@ -87,11 +86,14 @@ export function buildNode<S>(
   const priority$ = new Subject<Input<Batch, S>>();
   const setPriority = (next: Priority): void =>
     priority$.next({ type: 'priorityChanged', priority: next });
-  const ranking$ = onEach(priorities(node, service.rank$, reader ? recovered : null), setPriority);
-  const snapshotCheck$ = checkpoint === null ? EMPTY : checkSnapshot(parts, store, state);
+  const ranked$ = largeData?.priorities(node, service.rank$, reader ? recovered : null) ?? EMPTY;
+  const snapshotCheck$ = checkpoint && largeData?.checkSnapshot(parts, store, state);
   const { steering, archiver } = options;
   const crash$ = steering?.crash$.pipe(tap(() => tracker.phase$.next('ended'))) ?? EMPTY;
-  const loading = pipe(loadOutgoingEntries<S>(reader), network);
+  // The cast is safe: only a store with a `reader` leads to placeholders.
+  const loading = largeData
+    ? pipe(largeData.loadOutgoingEntries<S>(reader), network)
+    : (network as Adapters<Batch, S>['network']);
   const sending = filed?.around(loading, snapshots, () => core.node.log) ?? loading;
 
   const consensus: Consensus<S> = pipe(
@@ -114,54 +116,37 @@ export function buildNode<S>(
     network: pipe(sending, rescueState(snapshots, saved, upkeep)),
     stateMachine: adapter,
   }).pipe(
-    // The log of a node without a port has only what its program proposes.
-    options.identity === undefined ? identity : nameHistory(node, recovered),
+    nameHistory?.(node, recovered) ?? identity,
     tap((action) => {
       tracker.onAction(action);
       action$.next(action);
     }),
     alongside(node, [
       () => progress$,
-      () => ranking$.pipe(takeUntil(stop$)),
-      () => snapshotCheck$,
+      () => onEach(ranked$, setPriority).pipe(takeUntil(stop$)),
+      () => snapshotCheck$ ?? EMPTY,
       ...ownDuties,
-      ...(steering ? [steering.duty] : membershipDuties),
-      ...(archiver ? [archiveDuty(archiver, parts, store, state, core.node)] : []),
+      () => steering?.duty(node) ?? administration?.duty() ?? EMPTY,
+      ...(archiver && archiveDuty ? [archiveDuty(archiver, parts, store, state, core.node)] : []),
       ...duties,
       ...service.duties,
     ]),
     takeUntil(crash$),
   );
-  const leader = new LeaderRequests(node, service, log.transferLeadership);
+  const leader = new LeaderRequests(node, service, administration);
   return { run$, leader, patience, core: core.node, log, limits, stored, saved, snapshots, filed };
 }
 
 function viewOf<S>(
   parts: NodeParts,
+  { MemberLimits }: Extensions,
   { log, snapshots }: NodeState<S>,
   core: Core<S>['node'],
 ): Omit<OwnView, 'stored' | 'input$' | 'action$'> {
   const { options, tracker, addresses, replicated, connect, upkeep: scheduler } = parts;
   const { id, machine, initialVoters } = options;
-  const { config$, leader$, sender$ } = tracker;
-  const hasPort = options.identity !== undefined;
   const { capacity } = machine;
-  const limits = hasPort && capacity ? new MemberLimits(capacity, tracker, connect) : undefined;
-  const membership = new MembershipChanger({
-    id,
-    config$,
-    leader$,
-    sender$,
-    stateMachine: log,
-    scheduler,
-    askStatus: options.addresses?.askStatus ?? noAnswer,
-    limits,
-    readinessOf: (each) => readinessOf(each, { tracker, connect, limits, scheduler }),
-    needsAnswer: hasPort,
-    logFormat: () => machine.format.active,
-    addresses: () => replicated.addresses,
-    addressOf: (each) => addresses.addressOf(each),
-  });
+  const limits = MemberLimits && capacity && new MemberLimits(capacity, tracker, connect);
   return {
     id,
     machine,
@@ -173,7 +158,6 @@ function viewOf<S>(
     connect,
     replicated,
     addresses,
-    membership,
     limits,
     isSnapshotAwaited$: snapshots.isAwaited$,
     lastPosition: () => core.log.lastPosition,

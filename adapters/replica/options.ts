@@ -9,7 +9,6 @@ import type { Connection } from '../rpc/connection.js';
 import type { Failure } from '../rpc/protocol.js';
 import type { SnapshotPolicy, StateMachineLimits } from '../state-machine/options.js';
 import type { CommandReader, Store } from '../storage/store.js';
-import type { AddressBookOptions } from './duties/address-book.js';
 import type { Duty } from './duties/duty.js';
 import type { OwnView } from './duties/own-view.js';
 import type { LogArchiver } from './log-archiver.js';
@@ -151,10 +150,6 @@ export interface NodeOptions {
   readonly isDown?: (id: NodeId) => boolean;
   /** Added to the status of this node. */
   readonly identity?: () => NodeIdentity;
-  /** Where the node finds the addresses of other nodes. */
-  readonly addresses?: Partial<
-    Pick<AddressBookOptions, 'nodes' | 'contacts' | 'askStatus' | 'onUnreachable'>
-  >;
   readonly snapshotEvery?: SnapshotPolicy | undefined;
   readonly limits?: Partial<StateMachineLimits> | undefined;
   readonly timeoutMs?: number | undefined;

@@ -2,29 +2,31 @@
  * The door of a node. Programs and clients use it from the first moment, while the start rules may
  * take minutes to open the store. Their requests wait here, and `start` then builds the node once.
  */
-import type { Observable, SchedulerLike } from 'rxjs';
-import { filter, firstValueFrom, fromEvent, ReplaySubject, switchMap, takeUntil } from 'rxjs';
-import { uniqueNodes, validateNodeId } from '../../lib/cluster-config.js';
+import type { SchedulerLike } from 'rxjs';
+import { ReplaySubject } from 'rxjs';
+import { validateNodeId } from '../../lib/cluster-config.js';
 import { ConfigError, priorityOf } from '../../lib/config.js';
+import { ensure } from '../../lib/invariant.js';
 import type { LogIndex, NodeId } from '../../lib/position.js';
 import { nodeClock, nodeTime } from '../clock/node-time.js';
 import { captureContext } from '../clock/start-context.js';
 import { promiseOf } from '../clock/virtual-time.js';
 import { maxDelayMs } from '../network/network.js';
 import type { Failure } from '../rpc/protocol.js';
-import { AddressBook } from './duties/address-book.js';
+import type { Addresses } from './duties/address-book.js';
+import type { Extensions } from './extensions.js';
 import type { NodeParts, StopMode } from './node-parts.js';
 import type { Members } from './formats.js';
 import type { RunningNode } from './node.js';
 import { withStore } from './operators/with-store.js';
+import type { MemberAddress } from './requests/command-log.js';
 import { LocalClient } from './requests/local-client.js';
 import { NodeRequests } from './requests/node-requests.js';
 import { StatusTracker } from './status.js';
 import type { NodeOptions, OpenDevices } from './options.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
-import { RecentCommands } from './recent-commands.js';
+import type { RecentCommands } from './recent-commands.js';
 import { ReplicatedState } from './state/replicated-state.js';
-import { answersTo } from './watch.js';
 import { NotLeader } from '../errors.js';
 import { buildNode } from './node.js';
 import { askMembers, noAnswer } from './peers.js';
@@ -43,8 +45,6 @@ export interface StartedNode {
 
 export class ReplicaNode {
   readonly tracker: StatusTracker;
-  readonly recent = new RecentCommands();
-  readonly addresses: AddressBook;
   /** Runs its work in the async context in which the node was created. */
   readonly scheduler: SchedulerLike;
   /** See `NodeTime`. */
@@ -61,7 +61,10 @@ export class ReplicaNode {
   private running: RunningNode | null = null;
 
   /** Throws a ConfigError. */
-  constructor(readonly options: NodeOptions) {
+  constructor(
+    readonly options: NodeOptions,
+    private readonly extensions: Extensions = {},
+  ) {
     const { id, machine, timeoutMs = 5000, priority = 1 } = options;
     // Throws a ConfigError now, not when the core starts.
     priorityOf({ priority });
@@ -77,17 +80,10 @@ export class ReplicaNode {
     this.upkeep = upkeep;
     this.timeoutMs = timeoutMs;
     const tracker = (this.tracker = new StatusTracker(id, priority));
-    const { recent, stop$ } = this;
+    const { stop$ } = this;
+    const recent = extensions.watches && new extensions.watches.RecentCommands();
     const replicated = new ReplicatedState(machine, recent);
     const appliedIndex = (): LogIndex => this.appliedIndex;
-    const { nodes = {}, contacts = [], askStatus = noAnswer } = options.addresses ?? {};
-    const addresses = (this.addresses = new AddressBook({
-      ...{ ...options.addresses, id, nodes, contacts, askStatus, appliedIndex },
-      cluster: () => options.identity?.().cluster ?? '',
-      applied: () => replicated.addresses,
-      ledMembers: () => (tracker.leader$.value === id ? uniqueNodes(tracker.current.config) : []),
-      logAddress: async (item) => this.running?.log.dispatch(item),
-    }));
     const requests = (this.requests = new NodeRequests({
       id,
       connect,
@@ -104,7 +100,7 @@ export class ReplicaNode {
       tracker,
       recent,
       replicated,
-      addresses,
+      addresses: extensions.addresses ?? addressesIn(replicated),
       connect,
       stop$,
       options: { ...options, scheduler: options.scheduler === null ? null : scheduler },
@@ -117,8 +113,9 @@ export class ReplicaNode {
 
   /** Resolves when the node has stopped and its store is closed. Rejects with what ended it. */
   start<S>(open: OpenDevices<S>): Promise<void> {
-    return withStore(this.parts, open, (devices, checkpoint) => {
-      this.running = buildNode(this.parts, devices, checkpoint);
+    const { parts, extensions } = this;
+    return withStore(parts, extensions, open, (devices, checkpoint) => {
+      this.running = buildNode(parts, extensions, devices, checkpoint);
       return this.running;
     });
   }
@@ -132,9 +129,26 @@ export class ReplicaNode {
     return this.running?.log.appliedIndex ?? 0;
   }
 
+  /** Only for a node with the extension `watches`. */
+  get recent(): RecentCommands {
+    const { recent } = this.parts;
+    ensure(recent !== undefined, () => 'this node keeps no recent commands');
+    return recent;
+  }
+
   /** The notes of the applied log. */
   get notes(): ReadonlyMap<string, string> {
     return this.parts.replicated.notes;
+  }
+
+  /** The addresses of the applied log. */
+  get loggedAddresses(): ReadonlyMap<NodeId, string> {
+    return this.parts.replicated.addresses;
+  }
+
+  /** On the leader: writes an address to the log. Undefined until the store is open. */
+  logAddress(item: MemberAddress): Promise<unknown> | undefined {
+    return this.running?.log.dispatch(item);
   }
 
   /** Answers a client or, with `isForwarded`, another node. Never rejects. */
@@ -154,15 +168,9 @@ export class ReplicaNode {
   ): AsyncIterable<NodeAnswer> | null {
     const { machine } = this.options;
     const backup = (): Iterable<Bytes> => this.parts.replicated.snapshot();
-    const answers = answersTo(request, { node: this, machine, backup, acceptsBacklog }, signal);
-    // A backup waits for a read, which has a time limit and comes after the replay.
-    if (answers === null || request.type === 'backup') return answers;
-    if (this.running !== null && this.tracker.isLoaded && !machine.replay.isPending) return answers;
-    const shown$ = this.tracker.loaded$.pipe(
-      filter(Boolean),
-      switchMap(() => machine.replay.passed$),
-    );
-    return after(shown$, answers, signal);
+    const isLoaded = this.running !== null && this.tracker.isLoaded;
+    const answering = { node: this, machine, backup, isLoaded, acceptsBacklog };
+    return this.extensions.watches?.answersTo(request, answering, signal) ?? null;
   }
 
   get hasLeader(): boolean {
@@ -211,16 +219,16 @@ export class ReplicaNode {
   }
 }
 
-function noConnection(): Promise<never> {
-  return Promise.reject(new Error('no way to other nodes'));
+function addressesIn(replicated: ReplicatedState): Addresses {
+  return {
+    get known() {
+      return [...replicated.addresses.keys()];
+    },
+    addressOf: (id) => replicated.addresses.get(id),
+    askStatus: noAnswer,
+  };
 }
 
-/** Holds back the answers until `due$` emits. */
-async function* after<T>(
-  due$: Observable<unknown>,
-  answers: AsyncIterable<T>,
-  signal: AbortSignal,
-): AsyncGenerator<T> {
-  const wanted$ = due$.pipe(takeUntil(fromEvent(signal, 'abort')));
-  if ((await firstValueFrom(wanted$, { defaultValue: 'ended' })) !== 'ended') yield* answers;
+function noConnection(): Promise<never> {
+  return Promise.reject(new Error('no way to other nodes'));
 }

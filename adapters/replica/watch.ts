@@ -2,13 +2,13 @@
  * Requests that get many answers. A client that follows the state gets a snapshot, or the commands
  * after the last one.
  */
-import { firstValueFrom, timer } from 'rxjs';
+import type { Observable } from 'rxjs';
+import { filter, firstValueFrom, fromEvent, switchMap, takeUntil, timer } from 'rxjs';
 import type { LogIndex } from '../../lib/position.js';
 import { currentScheduler } from '../clock/turn-scheduler.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { promiseOf } from '../clock/virtual-time.js';
 import type { Machine } from './machine.js';
-import type { LocalClient } from './requests/local-client.js';
 import type {
   EntriesUpdate,
   NodeAnswer,
@@ -19,6 +19,7 @@ import type {
 import type { ChangeEncoding, ChangeSource } from './requests/changes.js';
 import { streamChanges } from './requests/changes.js';
 import { memoryOf } from './recent-commands.js';
+import type { StatusTracker } from './status.js';
 
 export interface WatchSource extends ChangeSource {
   /** The state at `appliedIndex`, in pieces. */
@@ -32,11 +33,14 @@ export interface WatchSource extends ChangeSource {
 /** The node that answers. */
 interface Answering {
   readonly node: Omit<ChangeSource, 'confirm'> & {
-    readonly client: Pick<LocalClient, 'confirm'>;
+    readonly client: { confirm(receiver: Receiver<null>): void };
+    readonly tracker: Pick<StatusTracker, 'loaded$'>;
   };
   readonly machine: Machine;
   /** The state with the request ids, in pieces. */
   readonly backup: () => Iterable<Uint8Array>;
+  /** Whether the node runs, and has loaded its state. */
+  readonly isLoaded: boolean;
   /** Whether the client accepts commands during a snapshot. */
   readonly acceptsBacklog: boolean;
 }
@@ -44,10 +48,36 @@ interface Answering {
 /** The answers to a request that has many. Null for others. */
 export function answersTo(
   request: NodeRequest,
-  { node, machine, backup, acceptsBacklog }: Answering,
+  answering: Answering,
   signal: AbortSignal,
 ): AsyncIterable<NodeAnswer> | null {
+  const { node, machine, backup, isLoaded } = answering;
+  // A backup waits for a read, which has a time limit and comes after the replay.
   if (request.type === 'backup') return backupOf(node, backup);
+  const answers = changesFor(request, answering, signal);
+  if (answers === null || (isLoaded && !machine.replay.isPending)) return answers;
+  const shown$ = node.tracker.loaded$.pipe(
+    filter(Boolean),
+    switchMap(() => machine.replay.passed$),
+  );
+  return heldUntil(shown$, answers, signal);
+}
+
+/** Holds back the answers until `due$` emits. */
+async function* heldUntil<T>(
+  due$: Observable<unknown>,
+  answers: AsyncIterable<T>,
+  signal: AbortSignal,
+): AsyncGenerator<T> {
+  const wanted$ = due$.pipe(takeUntil(fromEvent(signal, 'abort')));
+  if ((await firstValueFrom(wanted$, { defaultValue: 'ended' })) !== 'ended') yield* answers;
+}
+
+function changesFor(
+  request: NodeRequest,
+  { node, machine, acceptsBacklog }: Answering,
+  signal: AbortSignal,
+): AsyncIterable<NodeAnswer> | null {
   if (request.type !== 'watch' && request.type !== 'subscribe') return null;
   const source: WatchSource = {
     recent: node.recent,

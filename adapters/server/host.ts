@@ -10,6 +10,11 @@ import type { NodeId } from '../../lib/position.js';
 import type { Codec } from '../codec/values.js';
 import { initialVotersOf, maxNameLength } from '../network/network.js';
 import { acceptPeers, websocketNetwork } from '../network/websocket/websocket-network.js';
+import type { AddressBook } from '../replica/duties/address-book.js';
+import { nameHistory } from '../replica/duties/history-naming.js';
+import { MemberLimits } from '../replica/duties/member-limits.js';
+import { clientExtensions } from '../replica/extensions.js';
+import { largeData } from '../replica/large-data.js';
 import type { Machine } from '../replica/machine.js';
 import type { StartedNode } from '../replica/replica-node.js';
 import { mayHaveAddresses } from '../replica/requests/command-log.js';
@@ -17,6 +22,7 @@ import type { Devices, NodeIdentity } from '../replica/options.js';
 import { ReplicaNode } from '../replica/replica-node.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
 import { Guard } from '../replica/start/guard.js';
+import { archiveDuty } from '../replica/state/committed-log.js';
 import { checkedSnapshots, savedHead } from '../replica/state/snapshots.js';
 import type { Batch } from '../replica/operators/unloading.js';
 import { placeholderOf } from '../replica/operators/unloading.js';
@@ -26,6 +32,7 @@ import type { Failure } from '../rpc/protocol.js';
 import type { DiskStore, SnapshotFile } from '../storage/disk/disk-store.js';
 import { diskStore, StoreError } from '../storage/disk/disk-store.js';
 import { storeErrorOf } from '../storage/disk/folder.js';
+import { addressBookOf } from './addresses.js';
 import { batchCodec } from './batch-codec.js';
 import { DashboardFeed } from './dashboard/feed.js';
 import { findCluster } from './join.js';
@@ -63,6 +70,7 @@ export class HostedNode implements StartedNode {
   /** The frames for the dashboard. They begin when the node takes part. */
   readonly frame$: Observable<string>;
   readonly ended: Promise<void>;
+  private readonly addresses: AddressBook;
   private disk: DiskSpace | undefined;
   private readonly notices: Notices;
   private readonly slowReads: SlowReads;
@@ -88,21 +96,26 @@ export class HostedNode implements StartedNode {
     });
     const notices = (this.notices = new Notices((event) => onEvent?.(event)));
     const contacts = new Set(options.contacts);
-    const node = (this.node = new ReplicaNode({
-      ...options,
-      machine,
-      followAfterHandOverMs,
-      connect: (each) => this.others.connect(each),
-      identity: () => this.identity(address),
-      addresses: {
-        nodes,
-        contacts,
-        askStatus: (each) => this.find(each),
-        onUnreachable: (peer) => onEvent?.({ type: 'peerUnreachable', ...peer }),
-      },
-      onRequest: (request) => this.metrics.measure(request),
+    const addresses = (this.addresses = addressBookOf(() => this.node, {
+      id,
+      nodes,
+      contacts,
+      askStatus: (each) => this.find(each),
+      onUnreachable: (peer) => onEvent?.({ type: 'peerUnreachable', ...peer }),
     }));
-    const others = (this.others = new OtherNodes(options, this.security.tls, node, contacts));
+    const node = (this.node = new ReplicaNode(
+      {
+        ...options,
+        machine,
+        followAfterHandOverMs,
+        connect: (each) => this.others.connect(each),
+        identity: () => this.identity(address),
+        onRequest: (request) => this.metrics.measure(request),
+      },
+      { ...clientExtensions, largeData, addresses, MemberLimits, nameHistory, archiveDuty },
+    ));
+    const { tls } = this.security;
+    const others = (this.others = new OtherNodes(options, tls, node, addresses, contacts));
     const report = (): StatusReport => node.report();
     const { procedures } = options;
     const feed = new DashboardFeed({
@@ -132,7 +145,7 @@ export class HostedNode implements StartedNode {
       openStore: () => this.openStore(),
       others: () => others.all(),
       addressOf: (each) => others.addressOf(each),
-      findNodes: () => this.node.addresses.refresh(true),
+      findNodes: () => addresses.refresh(true),
       onFound: (found) => others.onFound(found.id, found.address),
       ask: (each, request, timeoutMs) => others.ask(each, request, timeoutMs),
       onEvent: (event) => notices.onDiskEvent(event),
@@ -247,7 +260,11 @@ export class HostedNode implements StartedNode {
     // Release the recovered entries after the first apply: the core has them by then.
     const applied$ = this.node.tracker.applied$.pipe(take(1));
     applied$.subscribe(() => Object.assign(recovered, { entries: null }));
-    return { store, network: (action$) => this.network(server, store)(action$), duties };
+    return {
+      store,
+      network: (action$) => this.network(server, store)(action$),
+      duties: [(view) => this.addresses.duty(view, recovered.entries), ...duties],
+    };
   }
 
   private async openStore(): Promise<DiskStore<Batch>> {
@@ -275,7 +292,7 @@ export class HostedNode implements StartedNode {
       await store.close();
       throw storeErrorOf(folder, error);
     });
-    this.node.addresses.readLog(recovered.entries, (await savedHead(store)).addresses);
+    this.addresses.readLog(recovered.entries, (await savedHead(store)).addresses);
     if (!this.hasReportedListening) onEvent?.({ type: 'listening', address });
     this.hasReportedListening = true;
     return { ...store, reader: this.slowReads.ofLog(store.reader) };
@@ -340,14 +357,14 @@ export class HostedNode implements StartedNode {
       ...(this.machine.file && { maxSnapshotBytes: Number.MAX_SAFE_INTEGER }),
       sockets: acceptPeers(server, { isPeer }),
       connect$: merge(voter$, accepted$, unreachable$),
-      address: this.node.addresses.own,
+      address: this.addresses.own,
       peers: (peer) => others.addressOf(peer),
       commands: batchCodec,
       snapshots: checkedSnapshots(snapshots, ({ notes }) => guard.log.onSnapshot(notes)),
       lineage: guard,
       isPatient: (peer) => this.node.patienceMs(peer) > 0,
       onEvent: (event) => {
-        this.node.addresses.onEvent(event);
+        this.addresses.onEvent(event);
         health.onNetworkEvent(event);
         if (event.type === 'accepted') accepted$.next(event.from);
         if (event.type === 'refused' && event.address) others.onStranger(event.address);

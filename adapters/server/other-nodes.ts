@@ -2,6 +2,7 @@
 import { firstValueFrom, map, race, timer } from 'rxjs';
 import { isMember } from '../../lib/cluster-config.js';
 import type { NodeId } from '../../lib/position.js';
+import type { AddressBook } from '../replica/duties/address-book.js';
 import type { ReplicaNode } from '../replica/replica-node.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
@@ -31,6 +32,7 @@ export class OtherNodes {
     private readonly options: HostOptions,
     private readonly tls: Security['tls'],
     private readonly node: ReplicaNode,
+    private readonly addresses: AddressBook,
     /** Nodes that know others: those in the options, and members that have found this node. */
     private readonly contacts: Set<string>,
   ) {
@@ -41,7 +43,7 @@ export class OtherNodes {
   all(): ReadonlyMap<string, NodeId | null> {
     const { id, listen, nodes, initialVoters } = this.options;
     const others = new Map<string, NodeId | null>();
-    const { addresses } = this.node;
+    const { addresses } = this;
     // A node that has moved must be asked, too: it may know that this disk is an older copy.
     const possible = addresses.known.flatMap((each) =>
       each === id ? [] : addresses.addressesOf(each),
@@ -57,16 +59,15 @@ export class OtherNodes {
 
   /** Check a client's id with this: the option `addressOf` may turn any text into a host. */
   isKnown(id: NodeId): boolean {
-    const { addresses, tracker } = this.node;
     return (
-      addresses.dialAddressOf(id) !== undefined ||
-      isMember(tracker.current.config, id) ||
+      this.addresses.dialAddressOf(id) !== undefined ||
+      isMember(this.node.tracker.current.config, id) ||
       this.options.initialVoters.includes(id)
     );
   }
 
   addressOf(id: NodeId): string | undefined {
-    const known = this.node.addresses.dialAddressOf(id);
+    const known = this.addresses.dialAddressOf(id);
     if (known !== undefined) return known;
     try {
       return this.options.addressOf?.(id);
@@ -78,16 +79,15 @@ export class OtherNodes {
 
   /** A node that starts has sent its address. */
   onFound(id: NodeId, address: string): void {
-    const { tracker, addresses } = this.node;
+    const { tracker } = this.node;
     if (tracker.current.term === 0 && this.contacts.size < maxContacts) this.contacts.add(address);
-    addresses.onFound(id, address);
+    this.addresses.onFound(id, address);
     if (this.addressOf(id) === undefined) this.onStranger(address);
   }
 
   /** An unknown node has called. With a leader, this node learns of new members from its log. */
   onStranger(address: string): void {
-    const { hasLeader, addresses } = this.node;
-    if (!hasLeader) void addresses.askStranger(address);
+    if (!this.node.hasLeader) void this.addresses.askStranger(address);
   }
 
   /** Opens a connection for forwarded requests. */

@@ -26,6 +26,8 @@ import { memoryNetwork, partition } from '../network/memory-network.js';
 import type { CustomReplica } from '../reducer/options.js';
 import type { CustomNodeOptions } from '../replica/custom-node.js';
 import { startCustomNode } from '../replica/custom-node.js';
+import { clientExtensions } from '../replica/extensions.js';
+import { largeData } from '../replica/large-data.js';
 import type { Machine } from '../replica/machine.js';
 import type { NodeOptions } from '../replica/options.js';
 import type { ReplicaNode, StartedNode } from '../replica/replica-node.js';
@@ -127,6 +129,7 @@ export class MemoryCluster<Node extends Member> {
       machine,
       store: () => devices.store,
       duties: [],
+      extensions: { ...clientExtensions, largeData },
       isDown: (peer) => this.started.get(peer)?.tracker.phase === 'ended',
     });
     this.started.set(id, started.node);

@@ -2,6 +2,7 @@
 import { expect, it, vi } from 'vitest';
 import { textCodec, valueCodec } from '../../adapters/codec/values.js';
 import { codecsOf } from '../../adapters/reducer/codecs.js';
+import { heapLimit } from '../../adapters/reducer/memory/heap-admission.js';
 import { ReducerMachine } from '../../adapters/reducer/machine.js';
 import { admissionError } from '../replica/admission-error.js';
 
@@ -24,9 +25,9 @@ function start({ isFull = false, mayBeFull = false, commands = textCodec } = {})
     pendingLimitBytes: 8e6,
     maxCommandBytes: 5e6,
   };
-  const memory = { heap, shrinksState };
+  const limit = heapLimit({ heap, shrinksState });
   const codecs = codecsOf<string, null>({ commands });
-  const application = new ReducerMachine({ reducer, initialState: '' }, codecs, warn, memory);
+  const application = new ReducerMachine({ reducer, initialState: '' }, codecs, warn, limit);
   return {
     application,
     heap,

@@ -7,6 +7,7 @@ import { ReducerMachine } from '../../adapters/reducer/machine.js';
 import type { MemberAddress } from '../../adapters/replica/requests/command-log.js';
 import { packBatch } from '../../adapters/replica/requests/command-log.js';
 import { ReplicaNode } from '../../adapters/replica/replica-node.js';
+import { addressBookOf } from '../../adapters/server/addresses.js';
 import type { NodeStatus } from '../../adapters/replica/protocol.js';
 import { entriesOf } from '../../lib/entries.js';
 import type { LogEntries } from '../../lib/index.js';
@@ -240,11 +241,17 @@ describe('an unknown node', () => {
       initialVoters: [],
       identity: () => identity,
       machine: new ReducerMachine({ initialState: 0, reducer }, codecsOf()),
-      addresses: { contacts: [at(1)], askStatus: async () => status({ n1: at(1) }) },
+    });
+    const askStatus = async () => status({ n1: at(1) });
+    const addresses = addressBookOf(() => node, {
+      id: 'n4',
+      nodes: {},
+      contacts: [at(1)],
+      askStatus,
     });
     identity.cluster = 'x';
-    await node.addresses.refresh();
-    expect(node.addresses.addressOf('n1')).toBe(at(1));
+    await addresses.refresh();
+    expect(addresses.addressOf('n1')).toBe(at(1));
   });
 
   it('with an invalid id or address is ignored', async () => {

@@ -4,6 +4,7 @@ import { afterEach, assert, beforeEach, describe, expect, it, onTestFinished, vi
 import { customReplica } from '../../adapters/reducer/custom-replica.js';
 import { reducerMachine } from '../../adapters/reducer/machine.js';
 import { startCustomNode } from '../../adapters/replica/custom-node.js';
+import type { NodeRequest } from '../../adapters/replica/protocol.js';
 import { ReplicaNode } from '../../adapters/replica/replica-node.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
 import { memoryStore } from '../../adapters/storage/memory-store.js';
@@ -38,6 +39,41 @@ it('the error of a duty ends the node and the other duties', async () => {
   });
   expect(await outcomeOf(node.ended)).toBe(fault);
   expect(onEnd).toHaveBeenCalledOnce();
+});
+
+describe('a node without extensions, as in a room,', () => {
+  const start = () =>
+    startCustomNode({
+      ...single,
+      machine: reducerMachine(single),
+      store: () => memoryStore(),
+      duties: [],
+    });
+
+  it.each<NodeRequest>([
+    { type: 'add', id: 'b', address: 'b:1' },
+    { type: 'remove', id: 'b' },
+    { type: 'changeVoters', voters: ['a'] },
+    { type: 'transfer', to: 'a' },
+    { type: 'barrier', id: 'b' },
+  ])('refuses the request $type, and still leads', async (request) => {
+    const { node } = start();
+    await outcomeOf(node.answer({ type: 'readIndex' }, false));
+    const answer = await outcomeOf(node.answer(request, true));
+    expect(answer).toMatchObject({
+      type: 'changeRefused',
+      text: expect.stringContaining('a room takes no requests') as string,
+    });
+    expect(node.status()).toMatchObject({ role: 'leader', voters: ['a'], nonVoters: [] });
+    node.stop();
+  });
+
+  it('answers no watch, and keeps no commands for one', () => {
+    const { node } = start();
+    expect(node.watch({ type: 'watch', after: null }, new AbortController().signal)).toBe(null);
+    expect(() => node.recent).toThrow('this node keeps no recent commands');
+    node.stop();
+  });
 });
 
 describe('the start', () => {

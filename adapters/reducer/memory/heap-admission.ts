@@ -7,7 +7,7 @@ import type { Codec } from '../../codec/values.js';
 import { CommandTooLarge, errorMessage, Overloaded } from '../../errors.js';
 import { PendingRequest } from '../../state-machine/pending.js';
 import type { Budget, Capacity } from '../../replica/state/budget.js';
-import { fits, fullError, onNode } from '../../replica/state/budget.js';
+import { budgetNotice, fits, fullError, onNode } from '../../replica/state/budget.js';
 
 export interface HeapBudget extends Budget {
   /** What raises the limit. */
@@ -38,6 +38,16 @@ export interface StateMemory<Command> {
   readonly shrinksState: ((command: Command) => boolean) | undefined;
 }
 
+/** Gives a machine its admission. The host passes it in, so that the bundle of a page lacks it. */
+export type HeapLimit<Command> = (
+  codec: Codec<Command>,
+  warn: (text: string) => void,
+) => HeapAdmission<Command>;
+
+export function heapLimit<Command>(memory: StateMemory<Command>): HeapLimit<Command> {
+  return (codec, warn) => new HeapAdmission(memory, codec, warn);
+}
+
 const raise = (setting: HeapBudget['setting']): string => `give the nodes a higher ${setting}`;
 
 export class HeapAdmission<Command> {
@@ -46,10 +56,17 @@ export class HeapAdmission<Command> {
   private encodedBytes = 0;
 
   constructor(
-    private readonly memory: StateMemory<Command>,
+    readonly memory: StateMemory<Command>,
     private readonly codec: Codec<Command>,
     private readonly warn: (text: string) => void,
   ) {}
+
+  /** See `budgetNotice`. */
+  get notice(): string | undefined {
+    const budget = this.memory.heap.budget();
+    const remedy = `shrink the state, or ${onNode(`raise ${budget.setting}`, budget.node)}`;
+    return budgetNotice(budget, remedy, budget.node);
+  }
 
   /** Returns an error message if the command is too large to decode, otherwise null. */
   validate(command: Uint8Array): string | null {

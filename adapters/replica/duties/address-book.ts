@@ -4,6 +4,7 @@
  * unreachable, this node tries each of its known addresses, and asks the other nodes for a newer
  * one.
  */
+import type { Observable } from 'rxjs';
 import { validateNodeId } from '../../../lib/cluster-config.js';
 import { lastIndex, positionedEntries } from '../../../lib/entries.js';
 import type { LogEntries } from '../../../lib/index.js';
@@ -15,6 +16,8 @@ import { mayHaveAddresses, unpackBatch } from '../requests/command-log.js';
 import type { NodeStatus } from '../protocol.js';
 import type { Batch } from '../operators/unloading.js';
 import { isPlaceholder } from '../operators/unloading.js';
+import type { NodeView } from '../node-view.js';
+import { onEach } from './duty.js';
 
 /** The maximum number of addresses that are taken from other nodes. */
 const maxReported = 1000;
@@ -54,6 +57,9 @@ export interface AddressBookOptions {
   /** The shortest time between two rounds of `refresh`. Default 1,000. */
   readonly retryDelayMs?: number;
 }
+
+/** What the node itself asks about addresses. */
+export type Addresses = Pick<AddressBook, 'known' | 'addressOf' | 'askStatus'>;
 
 export class AddressBook {
   /**
@@ -106,6 +112,17 @@ export class AddressBook {
     }
     this.stored = addresses;
     this.storedIndex = lastIndex(log);
+  }
+
+  /** Reads the log with which the node starts, and logs the moves of members from then on. */
+  duty({ tracker }: NodeView, log: LogEntries<Batch> | null): Observable<never> {
+    this.readLog(log);
+    return onEach(tracker.applied$, () => this.logMoves());
+  }
+
+  /** Asks the node at an address. Null: no answer within a moment. */
+  askStatus(address: string): Promise<NodeStatus | null> {
+    return this.options.askStatus(address);
   }
 
   /** Where others reach a node. Undefined: unknown. */
@@ -252,7 +269,7 @@ export class AddressBook {
   }
 
   private async learnFrom(address: string): Promise<void> {
-    const status = await this.options.askStatus(address);
+    const status = await this.askStatus(address);
     if (status === null || status.cluster !== this.options.cluster()) return;
     for (const each of Object.entries(status.members)) this.onReported(...each);
   }

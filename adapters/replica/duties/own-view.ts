@@ -7,9 +7,8 @@ import type { NodeView } from '../node-view.js';
 import type { Connect } from '../peers.js';
 import type { ReplicatedState } from '../state/replicated-state.js';
 import type { StatusTracker } from '../status.js';
-import type { AddressBook } from './address-book.js';
+import type { Addresses } from './address-book.js';
 import type { MemberLimits } from './member-limits.js';
-import type { MembershipChanger } from './membership.js';
 
 export interface OwnView<S = unknown> extends NodeView<S> {
   readonly log: NodeView['log'] &
@@ -20,8 +19,7 @@ export interface OwnView<S = unknown> extends NodeView<S> {
   readonly replicated: Readonly<
     Pick<ReplicatedState, 'addresses' | 'notes' | 'sessions' | 'hasData' | 'check$'>
   >;
-  readonly addresses: Pick<AddressBook, 'known' | 'logMoves'>;
-  readonly membership: Pick<MembershipChanger, 'change' | 'changeAutomatically'>;
+  readonly addresses: Addresses;
   /** Undefined: the node has no port, or its machine has no limit. */
   readonly limits: MemberLimits | undefined;
   /** See `Snapshots.isAwaited$`. */

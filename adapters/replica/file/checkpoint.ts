@@ -28,7 +28,7 @@ export function checkpointOf(
   position: LogPosition,
   recentBytes: number,
 ): Checkpoint {
-  const recent = state.recent.save(recentBytes);
+  const recent = state.recent?.save(recentBytes) ?? pack([position.index]);
   return { position, hasData: state.hasData, recent, pieces: state.ownPieces() };
 }
 

@@ -41,6 +41,7 @@ import { restoreAt, Resumption } from '../state/resumption.js';
 import type { SavedState } from '../state/snapshots.js';
 import type { Checkpoint } from './checkpoint.js';
 import { bytesUpTo, stepsOf } from './entry-steps.js';
+import { rebuildSaved } from './rebuild.js';
 import type { StateFile } from './state-file.js';
 import { damageOf, rebuildWarning } from './state-file.js';
 
@@ -114,7 +115,7 @@ export class FileKeeper<S> {
       if (error instanceof ReducerVersionError) this.phase = 'ended';
       if (this.phase !== 'lost') throw error;
     }
-    recent.reset(at.index);
+    recent?.reset(at.index);
     throw new Interrupted('the node rebuilds its records, and applies the command later');
   }
 
@@ -147,7 +148,7 @@ export class FileKeeper<S> {
   private beginRebuild(entries: LogEntries<Batch>): void {
     const { passed, snapshot, saved, store } = this;
     const backlog = { entries: entries.length, bytes: bytesUpTo(entries, passed.index) };
-    const prepare = (): Promise<Checkpoint> => saved.rebuild(snapshot, entries, store.reader);
+    const prepare = (): Promise<Checkpoint> => rebuildSaved(saved, snapshot, entries, store.reader);
     this.neededIndex = this.snapshotIndex;
     this.rebuild$.next(restoreAt(passed, new Resumption(snapshot?.data ?? null, backlog, prepare)));
   }

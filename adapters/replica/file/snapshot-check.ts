@@ -15,8 +15,8 @@ import { isSnapshotLost } from '../../codec/snapshot-store.js';
 import { errorMessage } from '../../errors.js';
 import type { NodeParts } from '../node-parts.js';
 import type { ReplicaStore } from '../options.js';
-import type { NodeState } from '../state/node-state.js';
 import { saveAgain } from '../state/rescue.js';
+import type { SavedState, Snapshots } from '../state/snapshots.js';
 
 /** After each piece. That limits the check to about 50 MB a second. */
 const pauseMs = 5;
@@ -25,7 +25,7 @@ const pauseMs = 5;
 export function checkSnapshot<S>(
   { options: { id, machine }, upkeep, tracker }: NodeParts,
   store: ReplicaStore<S>,
-  { snapshots, saved }: NodeState<S>,
+  { snapshots, saved }: { snapshots: Snapshots<Uint8Array, S>; saved: SavedState<S> },
 ): Observable<never> {
   const { snapshot } = store.recovered;
   if (snapshot === null) return EMPTY;

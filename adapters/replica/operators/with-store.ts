@@ -1,7 +1,7 @@
 import { defer, ignoreElements, lastValueFrom } from 'rxjs';
 import { isPromise } from '../../codec/realms.js';
+import type { Extensions } from '../extensions.js';
 import type { Checkpoint } from '../file/checkpoint.js';
-import { openStateFile } from '../file/checkpoint.js';
 import type { NodeParts } from '../node-parts.js';
 import type { RunningNode } from '../node.js';
 import type { Devices, OpenDevices } from '../options.js';
@@ -12,6 +12,7 @@ import type { Devices, OpenDevices } from '../options.js';
  */
 export async function withStore<S>(
   { options, scheduler, tracker, recent }: NodeParts,
+  { largeData }: Extensions,
   open: OpenDevices<S>,
   build: (devices: Devices<S>, checkpoint: Checkpoint | null) => RunningNode,
 ): Promise<void> {
@@ -29,7 +30,8 @@ export async function withStore<S>(
     store.keepOpen?.();
     let node: RunningNode | undefined;
     try {
-      const checkpoint = file ? await openStateFile(file, store, options) : null;
+      const checkpoint =
+        file && largeData ? await largeData.openStateFile(file, store, options) : null;
       replay.open(store.marks, scheduler);
       const end$ = defer(() => (node = build(devices, checkpoint)).run$).pipe(ignoreElements());
       await lastValueFrom(end$, { defaultValue: null }).catch(fail);
@@ -44,7 +46,7 @@ export async function withStore<S>(
     fail(error);
   } finally {
     tracker.phase$.next('ended');
-    recent.end();
+    recent?.end();
     tracker.end(tracker.fault);
   }
 }

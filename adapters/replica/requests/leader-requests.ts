@@ -1,28 +1,19 @@
 /** The requests that only the leader answers. */
-import type { LogIndex, NodeId } from '../../../lib/position.js';
+import type { LogIndex } from '../../../lib/position.js';
 import type { Receiver } from '../../clock/virtual-time.js';
 import { converting } from '../../clock/virtual-time.js';
-import { ChangeRefused, NotApplied, Refused } from '../../errors.js';
+import { NotApplied } from '../../errors.js';
+import type { Administration, AdministrationRequest } from '../duties/administration.js';
 import type { OwnView } from '../duties/own-view.js';
 import type { Machine, Service } from '../machine.js';
-import type { MembershipChange, NodeAnswer, NodeRequest, QueryRequest } from '../protocol.js';
-import { Barriers } from '../duties/rejoin.js';
+import type { NodeAnswer, NodeRequest, QueryRequest } from '../protocol.js';
 
 export class LeaderRequests {
-  private readonly barriers: Barriers;
-
   constructor(
     private readonly node: OwnView,
     private readonly service: Service,
-    private readonly transferLeadership: (to: NodeId | null) => Promise<NodeId>,
-  ) {
-    this.barriers = new Barriers({
-      ...node,
-      stateMachine: node.log,
-      memberAddresses: () => node.replicated.addresses,
-      notes: () => node.replicated.notes,
-    });
-  }
+    private readonly administration: Administration | undefined,
+  ) {}
 
   /** Rejects as the state machine does. */
   answer(request: NodeRequest, receiver: Receiver<NodeAnswer>): void {
@@ -33,11 +24,9 @@ export class LeaderRequests {
       case 'add':
       case 'remove':
       case 'changeVoters':
-        return settle(this.changeAsLeader(request), receiver);
       case 'transfer':
-        return settle(this.transfer(request.to), receiver);
       case 'barrier':
-        return settle(this.barriers.commit(request), receiver);
+        return this.administer(request, receiver);
       case 'query':
         return this.service.read(
           request,
@@ -63,32 +52,10 @@ export class LeaderRequests {
     }
   }
 
-  private async transfer(to: NodeId | null): Promise<NodeAnswer> {
-    if (to === this.node.id) return { type: 'membersChanged' };
-    try {
-      await this.transferLeadership(to);
-      return { type: 'membersChanged' };
-    } catch (error) {
-      if (!(error instanceof Refused) || error.reason === 'transferring') throw error;
-      const noVoter =
-        to === null
-          ? 'the cluster has no other voter that may lead'
-          : `${to} is not a voter, or has priority never`;
-      const late = to === null ? 'no other node took over: one' : `${to} did not take over: it`;
-      const text =
-        error.reason === 'noTarget' ? noVoter : `${late} must run, and have the newest entries`;
-      return { type: 'changeRefused', reason: 'notTransferred', text };
-    }
-  }
-
-  private async changeAsLeader(change: MembershipChange): Promise<NodeAnswer> {
-    try {
-      await this.node.membership.change(change);
-      return { type: 'membersChanged' };
-    } catch (error) {
-      if (!(error instanceof ChangeRefused)) throw error;
-      return { type: 'changeRefused', reason: error.reason, text: error.message };
-    }
+  private administer(request: AdministrationRequest, receiver: Receiver<NodeAnswer>): void {
+    if (this.administration) return settle(this.administration.answer(request), receiver);
+    const text = 'a room takes no requests to change its members or its leader';
+    receiver.resolve({ type: 'changeRefused', reason: 'wrongNode', text });
   }
 }
 

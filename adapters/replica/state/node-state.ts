@@ -10,11 +10,11 @@ import { stateMachine } from '../../state-machine/state-machine.js';
 import { onEach } from '../duties/duty.js';
 import type { Checkpoint } from '../file/checkpoint.js';
 import type { FiledState } from '../file/filed-state.js';
-import { filedState } from '../file/filed-state.js';
+import type { LargeData } from '../large-data.js';
 import { maxTrailerBytes } from '../machine.js';
 import type { NodeParts } from '../node-parts.js';
 import type { Batch } from '../operators/unloading.js';
-import { loadEntriesToApply, unloadWaitingEntries } from '../operators/unloading.js';
+import { loadEntriesToApply } from '../operators/unloading.js';
 import type { NodeOptions, ReplicaStore } from '../options.js';
 import type { LogItem } from '../requests/command-log.js';
 import { packBatch, sizeOfItem, unpackBatch } from '../requests/command-log.js';
@@ -22,7 +22,6 @@ import { historyNote } from './notes.js';
 import type { ReplicatedState } from './replicated-state.js';
 import { Resumption } from './resumption.js';
 import { SavedState, Snapshots } from './snapshots.js';
-import { loadStoredState } from './stored-state.js';
 
 type Bytes = Uint8Array;
 
@@ -49,6 +48,7 @@ export function validateStateOptions({ limits, snapshotEvery }: NodeOptions): vo
 
 export function nodeState<S>(
   parts: NodeParts,
+  largeData: LargeData | undefined,
   store: ReplicaStore<S>,
   checkpoint: Checkpoint | null,
 ): NodeState<S> {
@@ -64,10 +64,10 @@ export function nodeState<S>(
     if (tracker.phase === 'ended') throw new NotApplied('the node has stopped');
   };
   const saved = new SavedState(replicated, store.snapshots, onSaved, options.archiver, pause);
-  const fromStoredState = loadStoredState(machine, store, saved, checkpoint);
+  const fromStoredState = largeData?.loadStoredState(machine, store, saved, checkpoint);
   const { file } = machine;
   const applied = (): LogPosition => log.appliedPosition;
-  const filed = file && filedState(parts, file, store, saved, applied);
+  const filed = file && largeData?.filedState(parts, file, store, saved, applied);
   const log = stateMachine<ReplicatedState, LogItem, Bytes, Batch, S | Resumption<S>>({
     reducer: (state, item, at) => ({ state, result: state.apply(item, at) }),
     initialState: replicated,
@@ -100,7 +100,7 @@ export function nodeState<S>(
     if (history !== undefined) tracker.history$.next(history);
     store.noteCommitted?.(index);
     tracker.onApplied(index, machine.format.version());
-    recent.notify();
+    recent?.notify();
   };
   return {
     log,
@@ -111,8 +111,8 @@ export function nodeState<S>(
     // The cast is safe: `persist` never contains placeholders.
     storage: snapshots.storage as NodeState<S>['storage'],
     adapter: pipe(
-      store.reader ? unloadWaitingEntries(() => log.appliedIndex) : identity,
-      fromStoredState,
+      store.reader && largeData ? largeData.unloadWaitingEntries(() => log.appliedIndex) : identity,
+      fromStoredState ?? identity,
       filed?.keeper.rewrite ?? identity,
       // The cast is safe: `save` never returns a Resumption.
       log.adapter,

@@ -12,7 +12,7 @@ import type { CommandPosition } from '../../state-machine/options.js';
 import type { Applied, Machine, Pieces } from '../machine.js';
 import type { LoggedCommand, LogItem, RequestId } from '../requests/command-log.js';
 import { parseRequestId, unpackBatch } from '../requests/command-log.js';
-import { RecentCommands } from '../recent-commands.js';
+import type { RecentCommands } from '../recent-commands.js';
 import { applyNote, historyNote } from './notes.js';
 import { digestOf, SessionTable } from './sessions.js';
 import { headOf, packHead } from './snapshot-head.js';
@@ -34,14 +34,14 @@ export class ReplicatedState {
 
   constructor(
     readonly machine: Machine,
-    readonly recent = new RecentCommands(),
+    readonly recent?: RecentCommands,
   ) {}
 
   /** The result. Throws when the machine refuses the command, or a ReducerVersionError. */
   apply(item: LogItem, at: CommandPosition): Uint8Array {
     if (!('command' in item)) {
       this.applyControlItem(item, at.index);
-      this.recent.add(at, null);
+      this.recent?.add(at, null);
       return nothing;
     }
     let effective: Uint8Array | null = null;
@@ -52,7 +52,7 @@ export class ReplicatedState {
       return result;
     } finally {
       this.isChanged = effective !== null;
-      this.recent.add(at, effective);
+      this.recent?.add(at, effective);
     }
   }
 
@@ -139,7 +139,7 @@ export class ReplicatedState {
     if ('version' in item) {
       format.switchTo(item.version);
       // Clients can't apply commands of two versions to one state: they get the new state.
-      this.recent.reset(index);
+      this.recent?.reset(index);
     } else if ('upgrade' in item) {
       format.active = Math.max(format.active, item.upgrade);
     } else if ('check' in item) this.checked$.next(index);

@@ -1,24 +1,20 @@
 /** Snapshots of the replicated state: saved and loaded piece by piece, and taken on request. */
 import type { Observable } from 'rxjs';
 import { BehaviorSubject, first, firstValueFrom, map, pipe, race, skip, Subject, tap } from 'rxjs';
-import type { LogEntries } from '../../../lib/entries.js';
 import type { LogIndex } from '../../../lib/position.js';
-import type { Snapshot } from '../../../lib/snapshot.js';
 import type { SnapshotStore } from '../../codec/snapshot-store.js';
 import { writeSnapshot } from '../../codec/snapshot-store.js';
 import { errorMessage, NotApplied, OutcomeUnknown } from '../../errors.js';
 import type { StateMachine } from '../../state-machine/state-machine.js';
-import type { CommandReader, Store } from '../../storage/store.js';
+import type { Store } from '../../storage/store.js';
 import type { Checkpoint } from '../file/checkpoint.js';
-import { rebuild } from '../file/rebuild.js';
 import { FileFault } from '../file/state-file.js';
 import type { LogArchiver } from '../log-archiver.js';
-import type { Batch } from '../operators/unloading.js';
 import type { ReplicaStore } from '../options.js';
 import type { Loader, Pause } from './loader.js';
 import type { ReplicatedState } from './replicated-state.js';
 import { Resumption } from './resumption.js';
-import { headOf, initialSnapshot } from './snapshot-head.js';
+import { headOf } from './snapshot-head.js';
 
 type Head = Pick<ReturnType<typeof headOf>, 'addresses' | 'notes'>;
 
@@ -31,12 +27,12 @@ export class SavedState<S> {
   private replaceState: ((index: LogIndex) => void) | null = null;
 
   constructor(
-    private readonly state: ReplicatedState,
+    readonly state: ReplicatedState,
     private readonly store: SnapshotStore<S>,
     /** Called after each attempt to save, with the reason if it failed, or else null. */
     private readonly onSaved: (fault: string | null, isPassing?: boolean) => void,
     private readonly archiver?: LogArchiver,
-    private readonly pause: Pause = () => Promise.resolve(),
+    readonly pause: Pause = () => Promise.resolve(),
   ) {}
 
   get isLoading(): boolean {
@@ -76,21 +72,9 @@ export class SavedState<S> {
       const replace = await (this.loader?.load(restore, this.pause) ?? restore());
       this.replaceState = (index) => {
         replace();
-        this.state.recent.reset(index);
+        this.state.recent?.reset(index);
       };
     }
-  }
-
-  /** Prepares a Resumption at the last of the entries, for a machine with a file or a loader. */
-  rebuild(
-    base: Snapshot<S> | null,
-    entries: LogEntries<Batch>,
-    reader: CommandReader | undefined,
-  ): Promise<Checkpoint> {
-    const loader = this.loader as Loader;
-    const snapshot = base === null ? initialSnapshot : this.read(base.data);
-    const source = { snapshot, index: base?.position.index ?? 0, entries, reader };
-    return loader.load(() => rebuild(this.state.machine, loader, source, this.pause), this.pause);
   }
 
   /** The state counts as loading until the next `replace`. */
@@ -122,7 +106,7 @@ export class SavedState<S> {
     }
   }
 
-  private get loader(): Loader | undefined {
+  get loader(): Loader | undefined {
     return this.state.machine.file ?? this.state.machine.loader;
   }
 
@@ -132,8 +116,8 @@ export class SavedState<S> {
     return (index) => {
       replace();
       state.hasData = checkpoint.hasData;
-      state.recent.reset(index);
-      state.recent.restore(checkpoint.recent);
+      state.recent?.reset(index);
+      state.recent?.restore(checkpoint.recent);
     };
   }
 }

@@ -5,6 +5,7 @@ import type { StateMachineAction } from '../../../lib/action.js';
 import { emptyEntries, lastPosition, truncate } from '../../../lib/entries.js';
 import type { Checkpoint } from '../file/checkpoint.js';
 import { bytesUpTo } from '../file/entry-steps.js';
+import { rebuildSaved } from '../file/rebuild.js';
 import type { Machine } from '../machine.js';
 import type { Batch } from '../operators/unloading.js';
 import type { ReplicaStore } from '../options.js';
@@ -33,7 +34,7 @@ export function loadStoredState<S>(
   if (checkpoint === null && (loader === undefined || backlog.bytes === 0)) return identity;
   const entries = truncate(log, end - log.prevPosition.index);
   const prepare = async (): Promise<Checkpoint> =>
-    checkpoint ?? saved.rebuild(snapshot, entries, reader);
+    checkpoint ?? rebuildSaved(saved, snapshot, entries, reader);
   saved.onLost();
   const position = checkpoint?.position ?? lastPosition(entries);
   return resumeAt(position, new Resumption<S>(snapshot?.data ?? null, backlog, prepare));

@@ -22,7 +22,7 @@ export const disks: readonly Mutant[] = [
     name: 'a member that was added meanwhile stays unknown',
     failure: 'G11',
     file: 'adapters/server/other-nodes.ts',
-    before: 'if (!hasLeader)',
+    before: 'if (!this.node.hasLeader)',
     after: 'if (false)',
     scenario: 'a member that has missed a change',
   },
@@ -93,9 +93,9 @@ export const disks: readonly Mutant[] = [
   {
     name: 'a non-voter never gets its vote back',
     failure: 'G11',
-    file: 'adapters/replica/duties/own-duties.ts',
-    before: ', promoteNonVoters]',
-    after: ']',
+    file: 'adapters/replica/duties/administration.ts',
+    before: ', promoteNonVoters({ ...node, membership })',
+    after: '',
     scenario: 'a volume that is mounted late',
   },
   {

@@ -1,0 +1,90 @@
+/** Changes the members and the leader of a cluster that an operator manages. */
+import type { Observable } from 'rxjs';
+import { merge } from 'rxjs';
+import type { NodeId } from '../../../lib/position.js';
+import { ChangeRefused, Refused } from '../../errors.js';
+import type { MembershipChange, NodeAnswer, NodeRequest } from '../protocol.js';
+import { checkMembership } from './membership-check.js';
+import { MembershipChanger } from './membership.js';
+import type { OwnView } from './own-view.js';
+import { readinessOf } from './promotion.js';
+import { Barriers, promoteNonVoters } from './rejoin.js';
+
+export type AdministrationRequest =
+  MembershipChange | Extract<NodeRequest, { type: 'transfer' | 'barrier' }>;
+
+export class Administration {
+  private readonly membership: MembershipChanger;
+  private readonly barriers: Barriers;
+
+  /** `hasPort`: the other nodes answer requests, so a silent one gets no vote. */
+  constructor(
+    private readonly node: OwnView,
+    hasPort: boolean,
+  ) {
+    const { id, tracker, log, machine, replicated, addresses, limits, scheduler } = node;
+    const { config$, leader$, sender$ } = tracker;
+    this.membership = new MembershipChanger({
+      id,
+      config$,
+      leader$,
+      sender$,
+      stateMachine: log,
+      scheduler,
+      askStatus: (address) => addresses.askStatus(address),
+      limits,
+      readinessOf: (each) => readinessOf(each, node),
+      needsAnswer: hasPort,
+      logFormat: () => machine.format.active,
+      addresses: () => replicated.addresses,
+      addressOf: (each) => addresses.addressOf(each),
+    });
+    this.barriers = new Barriers({
+      ...node,
+      membership: this.membership,
+      stateMachine: log,
+      memberAddresses: () => replicated.addresses,
+      notes: () => replicated.notes,
+    });
+  }
+
+  /** Reports when this node is not a member, and on the leader promotes the non-voters. */
+  duty(): Observable<never> {
+    const { node, membership } = this;
+    return merge(checkMembership(node), promoteNonVoters({ ...node, membership }));
+  }
+
+  /** On the leader. Rejects as the state machine does. */
+  answer(request: AdministrationRequest): Promise<NodeAnswer> {
+    if (request.type === 'barrier') return this.barriers.commit(request);
+    return request.type === 'transfer' ? this.transfer(request.to) : this.change(request);
+  }
+
+  private async transfer(to: NodeId | null): Promise<NodeAnswer> {
+    if (to === this.node.id) return { type: 'membersChanged' };
+    try {
+      await this.node.log.transferLeadership(to);
+      return { type: 'membersChanged' };
+    } catch (error) {
+      if (!(error instanceof Refused) || error.reason === 'transferring') throw error;
+      const noVoter =
+        to === null
+          ? 'the cluster has no other voter that may lead'
+          : `${to} is not a voter, or has priority never`;
+      const late = to === null ? 'no other node took over: one' : `${to} did not take over: it`;
+      const text =
+        error.reason === 'noTarget' ? noVoter : `${late} must run, and have the newest entries`;
+      return { type: 'changeRefused', reason: 'notTransferred', text };
+    }
+  }
+
+  private async change(change: MembershipChange): Promise<NodeAnswer> {
+    try {
+      await this.membership.change(change);
+      return { type: 'membersChanged' };
+    } catch (error) {
+      if (!(error instanceof ChangeRefused)) throw error;
+      return { type: 'changeRefused', reason: error.reason, text: error.message };
+    }
+  }
+}

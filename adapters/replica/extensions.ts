@@ -1,0 +1,34 @@
+/**
+ * The parts that only some nodes need. The code that starts a node passes them in, and the node
+ * imports only their types. So the bundle of a page has only the parts that the page runs.
+ */
+import type { Addresses } from './duties/address-book.js';
+import { Administration } from './duties/administration.js';
+import type { nameHistory } from './duties/history-naming.js';
+import type { MemberLimits } from './duties/member-limits.js';
+import type { LargeData } from './large-data.js';
+import { RecentCommands } from './recent-commands.js';
+import type { archiveDuty } from './state/committed-log.js';
+import { answersTo } from './watch.js';
+
+const watches = { RecentCommands, answersTo };
+
+export interface Extensions {
+  /** Changes the members and the leader on request. A room has `steering` instead. */
+  readonly Administration?: typeof Administration;
+  /** Answers `watch`, `subscribe` and `backup`, and keeps the last commands for them. */
+  readonly watches?: typeof watches;
+  /** A store with a `reader` needs it, and a machine with a `file`, a `loader` or ranks. */
+  readonly largeData?: LargeData;
+  /** Default: the node knows only the addresses in its applied log. */
+  readonly addresses?: Addresses;
+  /** For a machine with a `capacity`. */
+  readonly MemberLimits?: typeof MemberLimits;
+  /** Only for a node with a port. The log of any other has only what its program proposes. */
+  readonly nameHistory?: typeof nameHistory;
+  /** The option `archiver` needs it. */
+  readonly archiveDuty?: typeof archiveDuty;
+}
+
+/** What each node except a member of a room offers to clients and operators. */
+export const clientExtensions: Extensions = { Administration, watches };
