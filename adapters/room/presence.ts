@@ -247,7 +247,7 @@ export class Presence {
     if (!v.is(envelopeSchema, data) || data.cluster !== this.name) return;
     const { history, ...frame } = data;
     const { from, type, to } = frame;
-    if (from === identity.id || from === application?.as.id) return;
+    if (from === identity.id) return;
     const isAnnouncement = type === 'announcement' && v.is(announcementSchema, frame);
     const announcement = isAnnouncement ? frame : peers.get(from)?.announcement;
     if (announcement !== undefined && (peers.has(from) || peers.size < maxPeers)) {

@@ -73,3 +73,12 @@ it(
     shows(b.end$, '        -------|--');
   }),
 );
+
+it(
+  'a founder with that option may go on alone',
+  story(({ member, shows }) => {
+    const a = member('a', 'C1-----A2', guest);
+    member('b', '          ^-!------');
+    shows(a.answer$, '     -1-----d3');
+  }),
+);

@@ -1,6 +1,7 @@
 /** The default clock, and the traffic of an idle room. `group.ts` explains the letters. */
-import { asyncScheduler, map, NEVER, startWith, take } from 'rxjs';
+import { asyncScheduler, filter, map, NEVER, startWith, take } from 'rxjs';
 import { expect, it } from 'vitest';
+import { subjectChannel } from '../../adapters/network/channel/channel-network.js';
 import { idleClock } from '../../adapters/room/idle-clock.js';
 import { story } from './group.js';
 import { marbles } from '../marbles.js';
@@ -25,6 +26,23 @@ it(
     // Each text reaches three of the four pages.
     checks.push(() => expect((sent * 0.75) / 60).toBeLessThan(1100));
   }),
+);
+
+it.each([
+  ['in the next second', 10_900, 'r---------wr'],
+  ['after 20 seconds at most', 19_000, 'r---------w--------------------r'],
+])('a reloaded page that misses the announcements gets them %s', (_, untilMs, expected) =>
+  story(({ member, shows, relay$ }) => {
+    const isLost = (text: unknown) =>
+      asyncScheduler.now() < untilMs && atob(String(text).split(' ')[6] ?? '').includes('announce');
+    const lossy$ = relay$.pipe(filter((text) => !isLost(text)));
+    const channels = subjectChannel(
+      Object.assign(lossy$, { next: (text: string) => relay$.next(text) }),
+    );
+    member('a', '          C----------', usual);
+    const b = member('b', '^--------!^', { mayVote: false }, { mayVote: false, channels });
+    shows(b.phase$, expected);
+  })(),
 );
 
 it(

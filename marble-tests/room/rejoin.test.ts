@@ -1,12 +1,14 @@
 /** Changing sides. A frame is a second: `group.ts` explains the letters. */
-import { distinctUntilChanged, map, timer } from 'rxjs';
-import { describe, it } from 'vitest';
-import { memoryStore } from '../../adapters/storage/memory-store.js';
+import { distinctUntilChanged, map, startWith, Subject, switchMap, timer } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { identify } from '../../adapters/room/identity.js';
+import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
 import { story } from './group.js';
 
 const rivals = (letters: string) => Array.from(letters, (each) => new RegExp(`^${each}: .*rejoin`));
-const withoutErase = () => ({
-  ...memoryStore<Uint8Array, Uint8Array>(),
+const newDisk = () => new MemoryDisk<Uint8Array, Uint8Array>();
+const withoutErase = (disk = newDisk()) => ({
+  ...memoryStore(disk),
   erase: undefined as never,
 });
 
@@ -79,10 +81,32 @@ describe('rejoin', () => {
   );
 
   it(
+    'sends a dispatch$ of before to the new room',
+    story(({ member, shows }) => {
+      member('a', '          C1--');
+      const b = member('b', 'C-J-');
+      const later$ = timer(1000).pipe(
+        map(() => b.current().dispatch$(5)),
+        switchMap((add$) => timer(2000).pipe(switchMap(() => add$))),
+      );
+      shows(later$, '        ---6');
+    }, rivals('ab')),
+  );
+
+  it(
+    'asks again in an idle room, if the first request is lost',
+    story(({ member, shows }) => {
+      member('a', '          C1----------');
+      const b = member('b', 'C-----xJo---');
+      shows(b.answer$, '     --------d---');
+    }, rivals('ab')),
+  );
+
+  it(
     "is refused on a store that can't be erased",
     story(({ member, shows }) => {
       member('a', '          C1--');
-      const b = member('b', 'C2Jr', { store: withoutErase });
+      const b = member('b', 'C2Jr', { store: () => withoutErase() });
       shows(b.answer$, '     -2n2', { n: 'NotApplied' });
     }, rivals('ab')),
   );
@@ -114,11 +138,66 @@ describe('a member that has left', () => {
   );
 
   it(
+    'waits for a slow leader of its own history, although a rival is faster',
+    story(({ member, shows }) => {
+      let writeMs = 0;
+      timer(3000).subscribe(() => (writeMs = 1700));
+      const store = () => memoryStore(newDisk(), { writeMs: () => writeMs });
+      member('a', '          C1--2---------', { store });
+      const b = member('b', '^-L-^---------');
+      member('c', '          ---C7---------');
+      shows(b.state$, '      01--1--3------');
+    }, rivals('abc')),
+  );
+
+  it(
+    'can leave again before it has changed sides',
+    story(({ member, shows }) => {
+      member('a', '          C1-!--');
+      const b = member('b', '^-L-^L');
+      member('c', '          ---C--');
+      shows(b.answer$, '     --d--d');
+    }),
+  );
+
+  it(
+    "shows the rival if its store can't be erased",
+    story(({ member, shows }) => {
+      const disk = newDisk();
+      member('a', '          C1-!------');
+      const b = member('b', '^-L-^-----', { store: () => withoutErase(disk) });
+      member('c', '          ---C------');
+      shows(b.hasRival$, '   f---t-----');
+      shows(b.end$, '        --|-------');
+    }, rivals('bc')),
+  );
+
+  it('has saved that as its last write', () => {
+    const disk = newDisk();
+    const { store, saveLeft$ } = identify(memoryStore(disk), 'sums', { id: 'b', history: 'h' });
+    const write = { type: 'persist', hardState: null, entries: null, snapshot: null } as const;
+    const later$ = new Subject<typeof write & { sequence: number }>();
+    const answered: number[] = [];
+    store
+      .storage(later$.pipe(startWith({ ...write, sequence: 1 })))
+      .subscribe(({ sequence }) => answered.push(sequence));
+    saveLeft$.subscribe(() => answered.push(0));
+    later$.next({ ...write, sequence: 2, hardState: { currentTerm: 9, votedFor: null } as never });
+    expect(answered).toEqual([1, 0]);
+    expect(disk.recovered).toMatchObject({
+      currentTerm: 0,
+      votedFor: expect.stringMatching(/ b h {2}L$/) as string,
+    });
+  });
+
+  it(
     'keeps its data if it was the last one',
     story(({ member, shows }) => {
       const a = member('a', 'C1-2L-------^-----r');
       member('b', '          ^-L--^----A--------');
       shows(a.answer$, '     -1-3d-------------3');
+      const isMarked$ = timer(5000).pipe(map(() => +/L$/.test(a.disk().recovered.votedFor ?? '')));
+      shows(isMarked$, '     -----0-------------');
     }, rivals('ab')),
   );
 });

@@ -97,6 +97,48 @@ describe('applied$ on fake timers', () => {
     ]);
   });
 
+  it.each([
+    ['nothing', 0, []],
+    ['a snapshot, if its commit index was lost', 2, [{ isSnapshot: true, state: 3 }]],
+  ])('after a reload, the commands behind the snapshot give %s', async (_, lost, expected) => {
+    const disk = new MemoryDisk<Uint8Array, Uint8Array>();
+    const options = { create: true, store: () => memoryStore(disk) };
+    for (const [by, entries] of [
+      [1, 1],
+      [2, 1000],
+    ] as const) {
+      const { game, tab } = await enter({ ...options, snapshotEvery: { entries } });
+      await settle(game.dispatch(by));
+      await pass(1000);
+      tab.unsubscribe();
+      await pass(100);
+    }
+    disk.commitIndex -= lost;
+    expect(disk.recovered.snapshot).not.toBeNull();
+    expect((await enter(options)).seen).toEqual(expected);
+  });
+
+  it('rejoin keeps the connection and the store, and none of the old marks', async () => {
+    const relay$ = new Subject<string>();
+    const connect = vi.fn(() => relay$);
+    const options = { create: true, onWarning: () => undefined };
+    const host = await enter({ ...options, channels: subjectChannel(relay$) });
+    await settle(host.game.dispatch(1));
+    const disk = new MemoryDisk<Uint8Array, Uint8Array>();
+    const store = memoryStore(disk);
+    const close = vi.spyOn(store, 'close');
+    const { game, tab } = await enter({ ...options, channels: subjectChannel(connect), store });
+    for (let count = 0; count < 20; count += 1) await settle(game.dispatch(1));
+    const note = vi.spyOn(store.marks ?? { note() {} }, 'note');
+    await settle(game.rejoin());
+    await pass(100);
+    expect(note.mock.calls.filter(([marks]) => marks.outcomes.index > 20)).toEqual([]);
+    expect([connect.mock.calls.length, close.mock.calls.length]).toEqual([1, 0]);
+    tab.unsubscribe();
+    await pass(100);
+    expect(close).toHaveBeenCalledOnce();
+  });
+
   it("marks the leader's snapshot, but not the stored one", async () => {
     const channels = subjectChannel(new Subject());
     const disk = new MemoryDisk<Uint8Array, Uint8Array>();
