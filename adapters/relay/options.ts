@@ -97,7 +97,11 @@ export function checkOptions({ listen, server, path, origins = [], admit }: Rela
   }
   if (!Array.isArray(origins)) throw new ConfigError('origins', 'give a list');
   for (const origin of origins.map(String)) {
-    const fault = origin === '*' ? null : validateAllowedOrigin(origin);
+    if (origin === '*') continue;
+    if (origin.includes('*')) {
+      throw new ConfigError('origins', 'patterns are not supported: list each origin, or give *');
+    }
+    const fault = validateAllowedOrigin(origin);
     if (fault !== null) throw new ConfigError('origins', fault);
   }
 }

@@ -11,6 +11,8 @@ import {
   first,
   from,
   map,
+  mergeWith,
+  NEVER,
   of,
   pipe,
   share,
@@ -22,13 +24,16 @@ import {
   throwError,
   throwIfEmpty,
   timeout,
+  timer,
 } from 'rxjs';
+import type { NodeId } from '../../lib/position.js';
 import { observablePromise } from '../clock/virtual-time.js';
 import { NotApplied, NotLeader, OutcomeUnknown } from '../errors.js';
 import { decodeAbout } from './about.js';
 import type { RunningMember } from './member.js';
 import { beginNewHistory } from './new-history.js';
 import type { Member, Room } from './options.js';
+import type { Newcomer } from './presence.js';
 import type { Runs } from './runs.js';
 import type { RoomView } from './view.js';
 
@@ -71,6 +76,8 @@ export function roomOn<State, Command, Result, About>(
     defer(() => work(runs.current).pipe(until(runs.current.ended$)));
   const left$ = inThisRun((run) =>
     pending$.pipe(
+      // Without a leader, a program that goes on dispatching always has a pending command.
+      mergeWith(failWithoutLeader(run)),
       first((count) => count === 0),
       switchMap(() => leave(run)),
     ),
@@ -126,6 +133,24 @@ function explain(error: unknown, history: string | null): void {
       : 'the room has no leader: try again when a majority of its voters is online';
 }
 
+function notTakenOver(): Observable<never> {
+  const text = 'the others did not take over in time: try again, or unsubscribe';
+  return throwError(() => new NotApplied(text));
+}
+
+/** Errors when the room has had no leader for `timeoutMs`. */
+function failWithoutLeader<State, Command, Result>({
+  view$,
+  settings: { timeoutMs, scheduler },
+}: RunningMember<State, Command, Result>): Observable<never> {
+  return view$.pipe(
+    map(({ status }) => status.phase === 'waiting'),
+    distinctUntilChanged(),
+    switchMap((isWaiting) => (isWaiting ? timer(timeoutMs, scheduler) : NEVER)),
+    switchMap(notTakenOver),
+  );
+}
+
 /** Emits when the room no longer needs this member, or has no other one. */
 function leave<State, Command, Result>(
   member: RunningMember<State, Command, Result>,
@@ -142,13 +167,10 @@ function leave<State, Command, Result>(
     view.othersIfOutside !== null ||
     view.isReturning ||
     (!member.mayVote && view.status.phase === 'waiting');
-  const late$ = throwError(
-    () => new NotApplied('the others did not take over in time: try again, or unsubscribe'),
-  );
   member.setLeaving(true);
   return member.view$.pipe(
     first((view) => isOut(view) || identity.history === null || isLast()),
-    timeout({ first: timeoutMs, scheduler, with: () => late$ }),
+    timeout({ first: timeoutMs, scheduler, with: notTakenOver }),
     tap({ error: () => member.setLeaving(false) }),
     // The last member has the newest data, and must not give it up when it returns.
     switchMap((view) => (isOut(view) && identity.history ? member.identified.saveLeft$ : of(null))),
@@ -161,13 +183,27 @@ function rejoin<State, Command, Result>(runs: Runs<State, Command, Result>): Obs
   if (runs.current.identified.store.erase === undefined) {
     throw new NotApplied('this store has no function erase: open the room with an empty store');
   }
-  const text =
-    'no leader of another room of this name has added this member, so it keeps its data: see ' +
-    'hasRival in status$. If that room has no leader, its members can rejoin or continue alone';
+  const within = <T>(error: () => Error) =>
+    timeout<T, Observable<never>>({ first: timeoutMs, scheduler, with: () => throwError(error) });
+  const notAdded = (): Error =>
+    new NotApplied(
+      runs.current.presence.isOutdated
+        ? 'another page has a newer reducer: reload, and try again. This member keeps its data'
+        : 'no rival has added this member, so it keeps its data: the rival must be online, have ' +
+            'a leader and a free place, and have the same initialState',
+    );
+  const notReady = (): Error =>
+    new OutcomeUnknown(
+      'this member has given up its data, and still joins the other room: wait for the phase ready',
+    );
+  const ready = (id: NodeId): Observable<unknown> =>
+    runs.run$.pipe(
+      first(({ identity }) => identity.id === id),
+      switchMap(({ view$ }) => view$),
+      first(({ status }) => status.phase === 'ready'),
+    );
   return runs.changeSides$.pipe(
-    timeout({ first: timeoutMs, scheduler, with: () => throwError(() => new NotApplied(text)) }),
-    switchMap(({ id }) => runs.run$.pipe(first(({ identity }) => identity.id === id))),
-    switchMap(({ view$ }) => view$),
-    first(({ status }) => status.phase === 'ready'),
+    within<Newcomer>(notAdded),
+    switchMap(({ id }) => ready(id).pipe(within(notReady))),
   );
 }

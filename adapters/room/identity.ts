@@ -39,23 +39,37 @@ export function randomId(): string {
 
 export const idPattern = /^[0-9a-f]{14}$/;
 
-/**
- * `newcomer`: the identity for an empty store. Throws a StoreError if the store has data of
- * something else.
- */
-export function identify(
-  store: RoomStore,
-  name: string,
-  newcomer: Pick<Identity, 'id' | 'history'> = { id: randomId(), history: null },
-): IdentifiedStore {
+/** A history that continues another one begins with the same characters. */
+const familyLength = 6;
+
+export function historyAfter(history: string): string {
+  return history.slice(0, familyLength) + randomId().slice(familyLength);
+}
+
+/** Whether the two histories go back to the same founding. */
+export function areRelated(one: string | null, other: string | null): boolean {
+  return one !== null && other?.startsWith(one.slice(0, familyLength)) === true;
+}
+
+function prefixOf(name: string): string {
+  return `room1 ${crc32(new TextEncoder().encode(name))} `;
+}
+
+/** For an erased store. A vote needs a term, and each leader has at least the term 1. */
+export function hardStateOf(name: string, { id, history }: Omit<Identity, 'hasLeft'>): HardState {
+  return { currentTerm: 1, votedFor: `${prefixOf(name)}${id} ${history} ` };
+}
+
+/** Throws a StoreError if the store has data of something else. */
+export function identify(store: RoomStore, name: string): IdentifiedStore {
   const { currentTerm, votedFor, snapshot, entries } = store.recovered;
-  const prefix = `room1 ${crc32(new TextEncoder().encode(name))} `;
+  const prefix = prefixOf(name);
   const hasData = currentTerm > 0 || votedFor !== null || snapshot !== null || entries?.length;
   if (hasData && !votedFor?.startsWith(prefix)) {
     const text = 'its store has the data of another room or node: give it a store of its own';
     throw new StoreError('foreign', `room ${JSON.stringify(name)}`, text);
   }
-  const [id = newcomer.id, history = newcomer.history, vote, mark] =
+  const [id = randomId(), history = null, vote, mark] =
     votedFor?.slice(prefix.length).split(' ') ?? [];
   // A store without `erase` can't change its history.
   const identity: Identity = { id, history, hasLeft: mark === 'L' && store.erase !== undefined };

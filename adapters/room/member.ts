@@ -130,7 +130,7 @@ export class RunningMember<State, Command, Result> {
   }
 
   get view(): RoomView {
-    return viewOf(this.node, this.presence, this.identity.hasLeft, this.settled);
+    return viewOf(this.node, this.presence, this.identity, this.settled);
   }
 
   setLeaving(isLeaving: boolean): void {

@@ -11,7 +11,7 @@ import type { AppendEntriesCall } from '../../lib/message.js';
 import { NotApplied } from '../errors.js';
 import { onEach } from '../replica/duties/duty.js';
 import type { NodeView } from '../replica/node-view.js';
-import { randomId } from './identity.js';
+import { historyAfter, randomId } from './identity.js';
 import { tickMs } from './limits.js';
 import type { RunningMember } from './member.js';
 
@@ -25,7 +25,7 @@ export function beginNewHistory<State, Command, Result>(
     switchMap(() => {
       const { node } = member;
       if (!member.view.status.canContinueAlone) throw new NotApplied(refusalOf(member));
-      identity.history = randomId();
+      identity.history = historyAfter(identity.history ?? randomId());
       // The core first handles the frames that have arrived. One of them may outdate the first try.
       const try$ = timer(0, tickMs, node.scheduler).pipe(
         filter(() => !member.isOnlyVoter || node.tracker.current.role === 'follower'),

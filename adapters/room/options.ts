@@ -76,7 +76,7 @@ export interface RoomStatus<About = undefined> {
   readonly hasRival: boolean;
   /** This member reaches the relay. Always true on a channel without one. */
   readonly isConnected: boolean;
-  /** An online member has a higher `version` of the reducer, which waits for this page. */
+  /** An online page has a higher `version` of the reducer, so this page is out of date. */
   readonly shouldReload: boolean;
 }
 
@@ -149,7 +149,8 @@ export interface Room<State, Command, Result, About = undefined> extends Pick<
    * Gives up this member's history, and joins the rival room as a newcomer with a new `id`. The
    * streams go on with that room, and the promise resolves when the phase is `ready`. The store is
    * emptied only after the rival's leader has added the newcomer. If that does not happen within
-   * `timeoutMs`, it rejects with NotApplied, and the member stays.
+   * `timeoutMs`, it rejects with NotApplied, and the member stays. If the join then takes
+   * longer than that, it rejects with OutcomeUnknown, and the join goes on.
    *
    *     if (status.hasRival && confirm('Give up your game, and join theirs?')) await game.rejoin();
    */

@@ -12,7 +12,7 @@ import { frameVersion } from '../network/channel/frames.js';
 import type { Channel, Listener, PeerChannel } from '../network/channel/options.js';
 import { isAbout } from './about.js';
 import type { Identity } from './identity.js';
-import { idPattern } from './identity.js';
+import { areRelated, idPattern } from './identity.js';
 import {
   awayTicks,
   idleTicks,
@@ -120,13 +120,33 @@ export class Presence {
     return this.connectedAt !== null && this.ticks - this.connectedAt >= offlineTicks;
   }
 
+  /** A member that has left has no rival in a history that continues its own. */
   get hasRival(): boolean {
-    return this.rivals.length > 0;
+    const { hasLeft, history } = this.identity;
+    return this.rivals.some((peer) => !hasLeft || !areRelated(peer.history, history));
   }
 
-  /** Another history whose leader is online, or null. */
-  get ledRival(): string | null {
-    return this.rivals.find(({ announcement }) => announcement.isLeader)?.history ?? null;
+  /** An online page has a newer reducer, in this history or another. */
+  get isOutdated(): boolean {
+    const { version } = this.own();
+    return [...this.peers.values()].some(
+      (peer) => this.isRecent(peer) && peer.announcement.version > version,
+    );
+  }
+
+  /**
+   * The history that this member could join, or null. It has an online leader, whose log this
+   * program can apply. One that is related to this member's history comes first.
+   */
+  get target(): string | null {
+    const own = this.own();
+    const histories = this.rivals
+      .filter(({ announcement: each }) => each.isLeader && each.version <= own.version)
+      .filter(({ announcement }) => !startsElsewhere(announcement, own))
+      .map(({ history }) => history);
+    return (
+      histories.find((each) => areRelated(each, this.identity.history)) ?? histories[0] ?? null
+    );
   }
 
   get isApplying(): boolean {

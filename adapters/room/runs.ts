@@ -21,11 +21,12 @@ import {
   takeUntil,
   tap,
 } from 'rxjs';
+import type { HardState } from '../../lib/action.js';
 import { isPromise } from '../codec/realms.js';
 import type { Link } from '../network/channel/link.js';
 import { linkOf } from '../network/channel/link.js';
 import type { PeerChannel } from '../network/channel/options.js';
-import { identify, randomId } from './identity.js';
+import { hardStateOf, identify, randomId } from './identity.js';
 import type { Settings } from './member.js';
 import { RunningMember } from './member.js';
 import type { RoomStore } from './options.js';
@@ -70,13 +71,13 @@ export class Runs<State, Command, Result> {
   }
 
   /** Returns false, and closes the store, if the subscription has ended or the run can't start. */
-  start(store: RoomStore, newcomer?: Newcomer): boolean {
+  start(store: RoomStore): boolean {
     const { settings, subscriber } = this;
     const onError = (error: unknown): void => subscriber.error(error);
     let run: RunningMember<State, Command, Result> | undefined;
     try {
       if (!subscriber.closed) {
-        const identified = identify(this.lend(store), settings.name, newcomer);
+        const identified = identify(this.lend(store), settings.name);
         run = new RunningMember(settings, identified, (this.link ??= this.connect()), onError);
       }
     } catch (error) {
@@ -86,24 +87,28 @@ export class Runs<State, Command, Result> {
     if (run === undefined) store.close().catch(noop);
     else if (subscriber.closed) run.ended$.next();
     if (run === undefined || subscriber.closed) return false;
-    run.machine.hasGap = newcomer !== undefined;
+    run.machine.hasGap = this.restarts > 0;
     this.store = store;
     this.run$.next((this.current = run));
     return true;
   }
 
   private restart(newcomer: Newcomer): void {
-    const { store } = this;
-    const start = (): boolean => this.start(emptied(store), newcomer);
+    const { store, current } = this;
+    const hardState = hardStateOf(this.settings.name, newcomer);
+    const start = (): boolean => this.start(emptied(store, hardState));
     const fail = (error: unknown): void => {
       store.close().catch(noop);
       this.subscriber.error(error);
     };
+    // Otherwise the others would see this run as a rival for some more seconds.
+    current.identity.hasLeft = true;
+    current.presence.announce();
     this.restarts += 1;
-    this.current.ended$.next();
+    current.ended$.next();
     try {
       // A store in memory is synchronous, so that it runs in a marble diagram.
-      const erasing = store.erase?.();
+      const erasing = store.erase?.(hardState);
       if (isPromise(erasing)) erasing.then(start, fail);
       else start();
     } catch (error) {
@@ -143,12 +148,12 @@ export class Runs<State, Command, Result> {
 }
 
 /** The store after `erase`. */
-function emptied(store: RoomStore): RoomStore {
+function emptied(store: RoomStore, hardState: HardState): RoomStore {
   const { recovered, marks } = store;
   const { generation } = recovered;
   return {
     ...store,
-    recovered: { generation, currentTerm: 0, votedFor: null, snapshot: null, entries: null },
+    recovered: { generation, ...hardState, snapshot: null, entries: null },
     ...(marks && { marks: { saved: null, note: (...note) => marks.note(...note) } }),
     close: () => store.close(),
   };
@@ -159,7 +164,7 @@ function addedByRival<State, Command, Result>({
   presence,
 }: RunningMember<State, Command, Result>): Observable<Newcomer> {
   return view$.pipe(
-    map(() => presence.ledRival),
+    map(() => presence.target),
     distinctUntilChanged(),
     // The old id may still have a vote there, which it must not use with an empty log.
     switchMap((history) =>

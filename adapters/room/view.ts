@@ -4,6 +4,8 @@ import { isMember, isVoter } from '../../lib/cluster-config.js';
 import { comparePositions } from '../../lib/position.js';
 import { hasQuorum } from '../../lib/quorum.js';
 import type { OwnView } from '../replica/duties/own-view.js';
+import type { Identity } from './identity.js';
+import { areRelated } from './identity.js';
 import type { Member, RoomStatus } from './options.js';
 import type { Presence } from './presence.js';
 
@@ -13,7 +15,7 @@ export interface RoomView {
   readonly status: RoomStatus<string>;
   /** Null unless the leader has removed this member, or not added it yet: the number of others. */
   readonly othersIfOutside: number | null;
-  /** This member has left its room, and only another history of it has a leader. */
+  /** This member has left its room, and only a history that continues it has a leader. */
   readonly isReturning: boolean;
 }
 
@@ -21,7 +23,7 @@ export interface RoomView {
 export function viewOf(
   { id, tracker, replicated, lastPosition }: OwnView,
   presence: Presence,
-  hasLeft: boolean,
+  { hasLeft, history }: Identity,
   settled: ClusterConfig = tracker.current.config,
 ): RoomView {
   const { config, role } = tracker.current;
@@ -39,7 +41,7 @@ export function viewOf(
   const leaders = [...online.values()].filter(({ isLeader }) => isLeader);
   const listed = leaders.find((each) => each.members && each.appliedIndex >= index)?.members;
   const othersIfOutside = listed && !listed.includes(id) ? listed.length : null;
-  const isReturning = hasLeft && leaders.length === 0 && presence.ledRival !== null;
+  const isReturning = hasLeft && leaders.length === 0 && areRelated(presence.target, history);
   const isOutside = othersIfOutside !== null || isReturning;
   const isInside = replicated.notes.has(id) && isMember(config, id) && !isOutside;
   const isWaiting = leaders.length === 0 && members.length > 0 && !isReturning;
@@ -55,11 +57,10 @@ export function viewOf(
   const waitingFor = members.filter(
     (each) => lacksMajority && isVoter(config, each.id) && !each.isOnline,
   );
-  const own = online.get(id);
   const canContinueAlone =
     lacksMajority &&
     presence.isConnectionSettled &&
-    own?.mayVote !== false &&
+    online.get(id)?.mayVote !== false &&
     newer.every(([, each]) => each.mayVote === false);
   const status: RoomView['status'] = {
     phase,
@@ -67,9 +68,9 @@ export function viewOf(
     leaderId,
     waitingFor,
     canContinueAlone,
-    hasRival: presence.hasRival && !hasLeft,
+    hasRival: presence.hasRival,
     isConnected,
-    shouldReload: [...online.values()].some(({ version }) => version > (own?.version ?? 1)),
+    shouldReload: presence.isOutdated,
   };
   return { members, status, othersIfOutside, isReturning };
 }

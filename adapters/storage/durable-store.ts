@@ -2,7 +2,7 @@
  * A store on any backend that keeps values under keys and writes atomic batches, such as IndexedDB.
  * Opening it checks that everything that was acknowledged is there.
  */
-import type { StorageAction } from '../../lib/action.js';
+import type { HardState, StorageAction } from '../../lib/action.js';
 import type { Recovered } from '../../lib/config.js';
 import { recoveredOf } from '../../lib/config.js';
 import type { LogEntries } from '../../lib/entries.js';
@@ -129,7 +129,7 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
       throw backend.errorOf(error);
     }
   };
-  const erase = async (): Promise<void> => {
+  const erase = async (hardState: HardState): Promise<void> => {
     await commits.written();
     commits = commitIndexWriter(backend, 0);
     writer = new LogWriter(emptyHead, place);
@@ -137,7 +137,11 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
     const deletions = await deletionsOf(backend).catch((error: unknown) => {
       throw backend.errorOf(error);
     });
-    await commit([...deletions, { type: 'put', ...identity }, ...writer.batchOf([], generation)]);
+    await commit([
+      ...deletions,
+      { type: 'put', ...identity },
+      ...writer.batchOf([{ hardState }], generation),
+    ]);
   };
   const save = (position: LogPosition): Promise<void> =>
     commit([{ type: 'put', key: lostKey, value: sealLost(position) }]);

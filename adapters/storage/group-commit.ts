@@ -4,7 +4,7 @@
  */
 import type { ObservableInput, OperatorFunction } from 'rxjs';
 import { defer, finalize, from, identity, Observable } from 'rxjs';
-import type { FirstWrite, StorageAction } from '../../lib/action.js';
+import type { FirstWrite, HardState, StorageAction } from '../../lib/action.js';
 import type { Recovered } from '../../lib/config.js';
 import type { StorageInput } from '../../lib/input.js';
 import type { LogIndex } from '../../lib/position.js';
@@ -105,7 +105,7 @@ export function storeOf<C, S>(options: {
   readonly recovered: Recovered<C, S>;
   readonly write: (actions: readonly StorageAction<C, S>[]) => Promise<void>;
   readonly close: () => Promise<void>;
-  readonly erase?: () => Promise<void>;
+  readonly erase?: (hardState: HardState) => Promise<void>;
   readonly noteCommitted?: ((index: LogIndex) => void) | undefined;
 }): Store<C, S> {
   const { where, recovered, noteCommitted, erase } = options;
@@ -149,9 +149,9 @@ export function storeOf<C, S>(options: {
   };
   const notes = noteCommitted && { noteCommitted };
   const erasing = erase && {
-    erase: async (): Promise<void> => {
+    erase: async (hardState: HardState): Promise<void> => {
       // `close` waits for this write, as for any other.
-      await (inFlight = inFlight.catch(() => undefined).then(erase));
+      await (inFlight = inFlight.catch(() => undefined).then(() => erase(hardState)));
       checkStart = identity;
       used = false;
     },

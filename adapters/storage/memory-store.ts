@@ -65,11 +65,11 @@ export class MemoryDisk<C = unknown, S = unknown> {
     return commitIndex === 0 ? known : { ...known, commitIndex };
   }
 
-  /** Deletes all data. Throws a StoreError 'locked' while a store writes to the disk. */
-  erase(): void {
+  /** See `erase` of `Store`. Throws a StoreError 'locked' while a store writes to the disk. */
+  erase(hardState: HardState): void {
     if (this.isInUse) throw lockedDisk();
     this.log = new MutableLog();
-    this.hardState = { currentTerm: 0, votedFor: null };
+    this.hardState = hardState;
     this.snapshot = this.lostMark = this.marks = null;
     this.commitIndex = 0;
     this.knownPeers = [];
@@ -167,8 +167,8 @@ export function memoryStore<C, S>(
     lostMark: { saved: disk.lostMark, save: async (position) => void (disk.lostMark = position) },
     marks: { saved: disk.marks, note: (marks) => (disk.marks = marks) },
     knownPeers: { saved: disk.knownPeers, note: (peers) => (disk.knownPeers = peers) },
-    erase: () => {
-      disk.erase();
+    erase: (hardState) => {
+      disk.erase(hardState);
       run = disk.open();
       checkStart = identity;
     },

@@ -4,7 +4,7 @@
  * `storageAcceptance` of `rxraft/testing` tests an implementation.
  */
 import type { OperatorFunction } from 'rxjs';
-import type { StorageAction } from '../../lib/action.js';
+import type { HardState, StorageAction } from '../../lib/action.js';
 import type { Recovered } from '../../lib/config.js';
 import type { LogEntries } from '../../lib/entries.js';
 import type { StorageInput } from '../../lib/input.js';
@@ -63,11 +63,11 @@ export interface Store<C, S> {
     note(peers: readonly NodeId[]): void;
   };
   /**
-   * Deletes the term, the vote, the log, the snapshot and all notes in one atomic write. Call it
-   * after `storage` has ended, on a store that is kept open. `storage` then takes one more
-   * subscription, for a node that starts empty and under a new id. `rejoin` of a room needs it.
+   * Deletes the log, the snapshot and all notes, and saves this term and vote, in one atomic write.
+   * Call it after `storage` has ended, on a store that is kept open. `storage` then takes one more
+   * subscription, for a node with a new id. `rejoin` of a room needs it.
    */
-  readonly erase?: () => Promise<void> | void;
+  readonly erase?: (hardState: HardState) => Promise<void> | void;
   /** Keeps the store open after `storage` has ended, until `close`. Call it before that end. */
   readonly keepOpen?: () => void;
   /**

@@ -118,6 +118,16 @@ describe('a lone page', () => {
   );
 
   it(
+    'notices that as soon with a long silenceMs',
+    marbles((m) => {
+      const { set, options } = fakeRelay(true);
+      m.cold('500ms z').subscribe(() => set('frozen'));
+      const state$ = stateOf(webSocketChannel(url, { ...options, silenceMs: 60_000 }));
+      m.expect(state$, '^ 40s !').toBeObservable('f 9ms t 2989ms f');
+    }),
+  );
+
+  it(
     'knows the state behind an operator from the first channel on',
     marbles((m) => {
       const { set, options } = fakeRelay(true);

@@ -270,6 +270,7 @@ describe('with its own server', () => {
     ['server: give the HTTP server', { server: {} }],
     ['path: write it as in /relay', { path: 'relay' }],
     ['admit: give a function', { admit: true }],
+    ['origins: patterns are not supported', { origins: ['https://*.a.example'] }],
     ['origins: give a list', { origins: 'https://a.example' }],
     ['origins: "https://a.example/" is not an origin', { origins: ['https://a.example/'] }],
     ['limits: "room" is not one of connections, ', { limits: { room: 1 } }],

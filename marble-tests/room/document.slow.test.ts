@@ -57,7 +57,7 @@ it('narrates each move', async () => {
       mergeMap(({ dispatch }) => Promise.all([dispatch(2), dispatch(3)])),
     ),
   );
-  expect(log.mock.calls).toEqual([['2 more makes 2'], ['3 more makes 5']]);
+  expect(log.mock.calls).toEqual([['the sum is 0'], ['2 more makes 2'], ['3 more makes 5']]);
 });
 
 describe.each(Object.entries({ ofRoom, ofOperator }))('the diagram %s', async (name, text) => {

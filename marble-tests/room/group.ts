@@ -131,6 +131,7 @@ class Group {
       current,
       part,
       disk: () => disk,
+      close: () => unsubscribe(),
       end$,
       id$: changes(part(({ id }) => of(id))),
       state$: part(({ state$ }) => state$),

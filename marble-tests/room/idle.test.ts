@@ -29,7 +29,7 @@ it(
 );
 
 it.each([
-  ['in the next second', 10_900, 'r---------wr'],
+  ['within seconds', 12_500, 'r---------w--r'],
   ['after 20 seconds at most', 19_000, 'r---------w--------------------r'],
 ])('a reloaded page that misses the announcements gets them %s', (_, untilMs, expected) =>
   story(({ member, shows, relay$ }) => {

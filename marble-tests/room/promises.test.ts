@@ -1,5 +1,5 @@
 /** The promises of a room. A frame is a second: `group.ts` explains the letters. */
-import { map } from 'rxjs';
+import { catchError, map, of, switchMap, timer } from 'rxjs';
 import { describe, it } from 'vitest';
 import { story } from './group.js';
 
@@ -253,6 +253,20 @@ describe('leave', () => {
       member('b', '          ^!-----------^----');
       shows(a.answer$, '     ------------n-----', { n: 'NotApplied' });
       shows(a.members$, '    p----q-------p----', { p: 'AB', q: 'AB?' });
+    }),
+  );
+
+  it(
+    'rejects without a majority, although the program goes on dispatching',
+    story(({ member, shows }) => {
+      const a = member('a', 'C----1-----1------');
+      member('b', '          ^!----------------');
+      const left$ = timer(6000).pipe(
+        switchMap(() => a.current().leave()),
+        catchError((error: Error) => of(error.name)),
+      );
+      shows(a.answer$, '     ---------------n--', { n: 'NotLeader' });
+      shows(left$, '         ----------------n-', { n: 'NotApplied' });
     }),
   );
 

@@ -1,9 +1,9 @@
 /** Changing sides. A frame is a second: `group.ts` explains the letters. */
 import { distinctUntilChanged, map, startWith, Subject, switchMap, timer } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { identify } from '../../adapters/room/identity.js';
+import { hardStateOf, identify } from '../../adapters/room/identity.js';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import { story } from './group.js';
+import { story, sums } from './group.js';
 
 const rivals = (letters: string) => Array.from(letters, (each) => new RegExp(`^${each}: .*rejoin`));
 const newDisk = () => new MemoryDisk<Uint8Array, Uint8Array>();
@@ -96,10 +96,49 @@ describe('rejoin', () => {
   it(
     'asks again in an idle room, if the first request is lost',
     story(({ member, shows }) => {
-      member('a', '          C1----------');
-      const b = member('b', 'C-----xJo---');
-      shows(b.answer$, '     --------d---');
+      member('a', '          -C1---------');
+      const b = member('b', 'C-------xJo-');
+      member('c', '          ^-----------', { mayVote: false });
+      shows(b.answer$, '     ----------d-');
+    }, rivals('abbc')),
+  );
+
+  it(
+    'is no rival for the other side from then on',
+    story(({ member, shows }) => {
+      const a = member('a', 'C---');
+      member('b', '          C-J-');
+      shows(a.hasRival$, '   t-f-');
     }, rivals('ab')),
+  );
+
+  it(
+    'founds nothing at a reload, and says so if the other side goes meanwhile',
+    story(({ member, shows }) => {
+      const a = member('a', 'C1---------------^-');
+      const b = member('b', 'C2J----------!C----');
+      // The first frame for the newcomer is the last one of that leader.
+      let id: string | undefined;
+      b.part(({ status$ }) => status$).subscribe(() => {
+        if ((id ??= b.current().id) !== b.current().id && a.disk().recovered.generation === 1)
+          a.close();
+      });
+      shows(b.answer$, '     -2----------u------', { u: 'OutcomeUnknown' });
+      shows(b.phase$, '      r-j--------------r-');
+      shows(b.state$, '      02---------------1-');
+    }, rivals('ab')),
+  );
+
+  it.each([
+    ['a newer reducer', { version: 2, previous: sums }, 't'],
+    ['another initial state', { initialState: 7 }, 'f'],
+  ])('keeps the data if the rival has %s', (_, options, shouldReload) =>
+    story(({ member, shows }) => {
+      member('a', '          C-------------', options);
+      const b = member('b', 'C2J----------r');
+      shows(b.answer$, '     -2----------n2', { n: 'NotApplied' });
+      shows(b.shouldReload$, shouldReload);
+    }, rivals('ab'))(),
   );
 
   it(
@@ -127,36 +166,48 @@ describe('a member that has left', () => {
   );
 
   it(
+    'keeps its data beside a room that was only founded with the same name',
+    story(({ member, shows }) => {
+      member('a', '          C1-!wC------');
+      const b = member('b', '^-L---^-----');
+      shows(b.state$, '      01----1-----');
+      shows(b.hasRival$, '   f-----t-----');
+    }, rivals('b')),
+  );
+
+  it(
     'returns to its own history if that is online, and then counts as a member again',
     story(({ member, shows }) => {
-      member('a', '          C1-------!-----------');
-      const b = member('b', '^-L-^-----!^---------');
-      member('c', '          ---C7----------------');
-      shows(b.state$, '      01--1------1---------');
-      shows(b.hasRival$, '   f---t----------------');
-    }, rivals('abbc')),
+      member('a', '          C1---------!---------');
+      const b = member('b', '^-L-------^-!^-------');
+      member('c', '          ^--x----Ao-----------');
+      member('d', '          ^----------!---------');
+      shows(b.state$, '      01--------1--1-------');
+      shows(b.hasRival$, '   f---------t----------');
+    }, rivals('abbcd')),
   );
 
   it(
     'waits for a slow leader of its own history, although a rival is faster',
     story(({ member, shows }) => {
       let writeMs = 0;
-      timer(3000).subscribe(() => (writeMs = 1700));
+      timer(10_000).subscribe(() => (writeMs = 1700));
       const store = () => memoryStore(newDisk(), { writeMs: () => writeMs });
-      member('a', '          C1--2---------', { store });
-      const b = member('b', '^-L-^---------');
-      member('c', '          ---C7---------');
-      shows(b.state$, '      01--1--3------');
-    }, rivals('abc')),
+      member('a', '          C1-----------------', { store });
+      member('d', '          ^----------2-------');
+      const b = member('b', '^-L--------^-------');
+      member('c', '          ^--x----Ao7--------');
+      shows(b.state$, '      01---------1--3----');
+    }, rivals('abcd')),
   );
 
   it(
     'can leave again before it has changed sides',
     story(({ member, shows }) => {
-      member('a', '          C1-!--');
-      const b = member('b', '^-L-^L');
-      member('c', '          ---C--');
-      shows(b.answer$, '     --d--d');
+      member('a', '          C1------A--');
+      const b = member('b', '^-L------^L');
+      member('c', '          ^--!-------');
+      shows(b.answer$, '     --d-------d');
     }),
   );
 
@@ -164,17 +215,18 @@ describe('a member that has left', () => {
     "shows the rival if its store can't be erased",
     story(({ member, shows }) => {
       const disk = newDisk();
-      member('a', '          C1-!------');
-      const b = member('b', '^-L-^-----', { store: () => withoutErase(disk) });
-      member('c', '          ---C------');
-      shows(b.hasRival$, '   f---t-----');
-      shows(b.end$, '        --|-------');
-    }, rivals('bc')),
+      member('a', '          C1------A------');
+      const b = member('b', '^-L------^-----', { store: () => withoutErase(disk) });
+      member('c', '          ^--!-----------');
+      shows(b.hasRival$, '   f--------t-----');
+      shows(b.end$, '        --|------------');
+    }, rivals('ab')),
   );
 
   it('has saved that as its last write', () => {
     const disk = newDisk();
-    const { store, saveLeft$ } = identify(memoryStore(disk), 'sums', { id: 'b', history: 'h' });
+    disk.erase(hardStateOf('sums', { id: 'b', history: 'h' }));
+    const { store, saveLeft$ } = identify(memoryStore(disk), 'sums');
     const write = { type: 'persist', hardState: null, entries: null, snapshot: null } as const;
     const later$ = new Subject<typeof write & { sequence: number }>();
     const answered: number[] = [];
@@ -185,7 +237,7 @@ describe('a member that has left', () => {
     later$.next({ ...write, sequence: 2, hardState: { currentTerm: 9, votedFor: null } as never });
     expect(answered).toEqual([1, 0]);
     expect(disk.recovered).toMatchObject({
-      currentTerm: 0,
+      currentTerm: 1,
       votedFor: expect.stringMatching(/ b h {2}L$/) as string,
     });
   });

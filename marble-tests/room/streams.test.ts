@@ -1,6 +1,11 @@
 /** `applied$` and `action$`. A frame is a second: `group.ts` explains the letters. */
 import {
   bufferTime,
+  concat,
+  concatMap,
+  defer,
+  lastValueFrom,
+  range,
   filter,
   firstValueFrom,
   map,
@@ -128,9 +133,17 @@ describe('applied$ on fake timers', () => {
     const store = memoryStore(disk);
     const close = vi.spyOn(store, 'close');
     const { game, tab } = await enter({ ...options, channels: subjectChannel(connect), store });
-    for (let count = 0; count < 20; count += 1) await settle(game.dispatch(1));
     const note = vi.spyOn(store.marks ?? { note() {} }, 'note');
-    await settle(game.rejoin());
+    const erase = vi.spyOn(disk, 'erase');
+    erase.mockImplementationOnce((hardState) => {
+      note.mockClear();
+      disk.erase(hardState);
+    });
+    // The state has no mark yet, so the ended node makes one.
+    const moves$ = range(60).pipe(concatMap(() => game.dispatch$(1)));
+    await settle(lastValueFrom(concat(moves$, defer(game.rejoin))));
+    await pass(1000);
+    expect(await firstValueFrom(game.state$)).toBe(1);
     await pass(100);
     expect(note.mock.calls.filter(([marks]) => marks.outcomes.index > 20)).toEqual([]);
     expect([connect.mock.calls.length, close.mock.calls.length]).toEqual([1, 0]);

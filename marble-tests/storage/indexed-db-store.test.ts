@@ -397,16 +397,16 @@ it('erase leaves an empty store, which stays locked and takes another node', asy
     .storage(NEVER.pipe(startWith(write)))
     .subscribe()
     .unsubscribe();
-  await store.erase?.();
+  await store.erase?.({ currentTerm: 1, votedFor: 'new' });
   await expect(openAt(database)).rejects.toMatchObject({ reason: 'locked' });
   const second = new Run(store);
-  for (const write of [term(1), append(0)]) second.persist(write);
+  second.persist(append(0));
   store.noteCommitted?.(1);
   await second.close();
   const reopened = await openAt(database);
   await reopened.close();
   expect(reopened.recovered).toMatchObject({ snapshot: null, commitIndex: 1 });
   expect(recoveredContent(reopened.recovered)).toEqual(
-    [term(1), append(0)].reduce(applyWrite, nothing),
+    [{ hardState: { currentTerm: 1, votedFor: 'new' } }, append(0)].reduce(applyWrite, nothing),
   );
 });

@@ -100,14 +100,17 @@ export function socketChannel(
 
 class Silence extends Error {}
 
-/** Silence is counted in ticks, so a pause of this process counts only once. */
-const ticksPerSilence = 10;
+/**
+ * Silence is counted in ticks, so a pause of this process counts only once. A tick is at most a
+ * second, so that a room notices a lost relay before it gives up on its members.
+ */
+const ticksIn = (silenceMs: number): number => Math.max(10, Math.ceil(silenceMs / 1000));
 
 /** After two ticks of silence, a ping is sent. A relay that answers pings gets one more for it. */
 const ticksUntilAnswer = 3;
 
 /** For a connection that only receives. On a slow link, a pong waits behind long frames. */
-const maxTicksWithoutPong = 6 * ticksPerSilence;
+const maxSilencesWithoutPong = 6;
 
 /**
  * Emits the channel when another node has sent something, and errors when the connection is lost.
@@ -120,6 +123,8 @@ function connection(
   report: (isConnected: boolean) => void,
 ): Observable<PeerChannel> {
   const { peer, random, scheduler, silenceMs } = settings;
+  const ticksPerSilence = ticksIn(silenceMs);
+  const maxTicksWithoutPong = maxSilencesWithoutPong * ticksPerSilence;
   return new Observable((subscriber) => {
     const sender = Math.floor(random() * 2 ** 52).toString(36);
     const lose = (cause: unknown): void => subscriber.error(cause);

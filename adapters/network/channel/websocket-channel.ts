@@ -21,7 +21,8 @@ type RelayUrl = string | URL;
  * pose as any node. Throws a TypeError if the URL is invalid or there is no WebSocket.
  *
  * A function for the URL is called for each connection, so it can fetch a new ticket. If it fails
- * or gives an invalid URL, `onLost` gets the cause, and the channel calls it again.
+ * or gives an invalid URL, `onLost` gets the cause, and the channel calls it again. The call and
+ * the handshake together may take `silenceMs`.
  *
  *     webSocketChannel('ws://127.0.0.1:8081/game-7');
  *     webSocketChannel(async () => `wss://example.com/relay?ticket=${await fetchTicket()}`);

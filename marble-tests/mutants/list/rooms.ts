@@ -26,7 +26,7 @@ export const rooms: readonly Mutant[] = [
     name: 'a room goes on alone in its old history',
     failure: 'D19',
     file: 'adapters/room/new-history.ts',
-    before: 'identity.history = randomId();',
+    before: 'identity.history = historyAfter(identity.history ?? randomId());',
     after: '',
     test: { file, title: 'keeps the two sides of a partition apart' },
     because: 'room',
