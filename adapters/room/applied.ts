@@ -2,10 +2,13 @@
 import { Subject } from 'rxjs';
 import { ReducerMachine } from '../reducer/machine.js';
 import { onEach } from '../replica/duties/duty.js';
-import type { Applied as AppliedBytes, Pieces, Service } from '../replica/machine.js';
+import type { Applied as AppliedBytes, Machine, Pieces, Service } from '../replica/machine.js';
 import type { NodeView } from '../replica/node-view.js';
 import type { CommandPosition } from '../state-machine/options.js';
 import type { Applied } from './options.js';
+
+export type Reporting<State, Command, Result> = Machine &
+  Pick<ReportingMachine<State, Command, Result>, 'applied$' | 'hasGap'>;
 
 export class ReportingMachine<State, Command, Result> extends ReducerMachine<
   State,

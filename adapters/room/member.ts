@@ -31,6 +31,7 @@ import type { Replica } from '../reducer/options.js';
 import { startCustomReplica } from '../reducer/start-custom.js';
 import { onEach } from '../replica/duties/duty.js';
 import type { OwnView } from '../replica/duties/own-view.js';
+import type { Reporting } from './applied.js';
 import { ReportingMachine } from './applied.js';
 import type { IdentifiedStore, Identity } from './identity.js';
 import { randomId } from './identity.js';
@@ -67,7 +68,7 @@ export class RunningMember<State, Command, Result> {
   /** `startCustomReplica` passes it to the duty, before it opens the network. */
   node!: OwnView;
   action$!: Observable<Action>;
-  machine!: ReportingMachine<State, Command, Result>;
+  machine!: Reporting<State, Command, Result>;
   private readonly program: Program;
   private isLeaving = false;
   private lacksMajority = false;
@@ -148,7 +149,7 @@ export class RunningMember<State, Command, Result> {
 
   private run(node: OwnView): Observable<never> {
     this.node = node;
-    if (node.machine instanceof ReportingMachine) this.machine = node.machine;
+    this.machine = node.machine as Reporting<State, Command, Result>;
     this.action$ = node.action$.pipe(shareNode());
     const { presence, program } = this;
     const { tracker, stored, scheduler: upkeep } = node;

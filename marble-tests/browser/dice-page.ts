@@ -1,5 +1,6 @@
 /** A page of `rooms.test.ts`. Its address has the options, and `window.dice` what it has seen. */
 import { webSocketChannel } from '../../adapters/network/channel/channel-network.js';
+import type { Room } from '../../adapters/room/room.js';
 import { room } from '../../adapters/room/room.js';
 
 const query = new URLSearchParams(location.search);
@@ -14,7 +15,9 @@ room({
   create: query.has('create'),
   mayVote: query.has('votes'),
   onWarning: () => undefined,
-}).subscribe((game) => {
+}).subscribe(watch);
+
+function watch(game: Room<number, number, number>) {
   const dice = { game, sum: -1, status: {}, phases: '', offers: 0, voters: 0, online: 0 };
   Object.assign(window, { dice });
   game.state$.subscribe((sum) => (dice.sum = sum));
@@ -27,4 +30,4 @@ room({
     dice.voters = members.filter(({ isVoter }) => isVoter).length;
     dice.online = members.filter(({ isOnline }) => isOnline).length;
   });
-});
+}

@@ -32,7 +32,7 @@ beforeAll(async () => {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   origin = `http://localhost:${(server.address() as AddressInfo).port}`;
   browser = await engine.launch(chromium);
-  return () => Promise.all([browser.close(), server.close()]);
+  return () => browser.close().finally(() => server.close());
 });
 
 afterEach(async () => {
@@ -45,7 +45,10 @@ async function startCommand() {
   const main = pathOf('../../dist/adapters/cli/main.js');
   const child = spawn(process.execPath, [main, 'relay', '--listen', listen]);
   const closed = once(child, 'close');
-  const kill = async () => void (child.kill('SIGKILL'), await closed);
+  const kill = async () => {
+    child.kill('SIGKILL');
+    await closed;
+  };
   onTestFinished(kill);
   expect(String(await once(child.stdout, 'data'))).toContain(`ws://${listen}`);
   return kill;

@@ -53,7 +53,7 @@ it('narrates each move', async () => {
   const room$ = room({ ...sums, channels: NEVER, create: true, store: () => memoryStore() });
   await firstValueFrom(
     room$.pipe(
-      tap(narrate),
+      tap((game) => narrate(game)),
       mergeMap(({ dispatch }) => Promise.all([dispatch(2), dispatch(3)])),
     ),
   );

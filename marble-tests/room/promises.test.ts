@@ -263,7 +263,7 @@ describe('leave', () => {
       member('b', '          ^!----------------');
       const left$ = timer(6000).pipe(
         switchMap(() => a.current().leave()),
-        catchError((error: Error) => of(error.name)),
+        catchError((error: unknown) => of((error as Error).name)),
       );
       shows(a.answer$, '     ---------------n--', { n: 'NotLeader' });
       shows(left$, '         ----------------n-', { n: 'NotApplied' });

@@ -120,8 +120,8 @@ describe('rejoin', () => {
       // The first frame for the newcomer is the last one of that leader.
       let id: string | undefined;
       b.part(({ status$ }) => status$).subscribe(() => {
-        if ((id ??= b.current().id) !== b.current().id && a.disk().recovered.generation === 1)
-          a.close();
+        id ??= b.current().id;
+        if (id !== b.current().id && a.disk().recovered.generation === 1) a.close();
       });
       shows(b.answer$, '     -2----------u------', { u: 'OutcomeUnknown' });
       shows(b.phase$, '      r-j--------------r-');

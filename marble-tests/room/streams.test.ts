@@ -145,7 +145,7 @@ describe('applied$ on fake timers', () => {
     await pass(1000);
     expect(await firstValueFrom(game.state$)).toBe(1);
     await pass(100);
-    expect(note.mock.calls.filter(([marks]) => marks.outcomes.index > 20)).toEqual([]);
+    expect(note.mock.calls.filter(([marks]) => (marks?.outcomes.index ?? 0) > 20)).toEqual([]);
     expect([connect.mock.calls.length, close.mock.calls.length]).toEqual([1, 0]);
     tab.unsubscribe();
     await pass(100);
