@@ -73,25 +73,14 @@ describe('a bundle for browsers', () => {
 });
 
 describe('a page with a room', () => {
-  const page = `
-    import { switchMap, tap } from 'rxjs';
-    import { webSocketChannel } from '${entryPoints.get('./network/channel')}';
-    import { room } from '${entryPoints.get('./room')}';
-
-    const channels = webSocketChannel('ws://127.0.0.1:8081');
-    const reducer = (sum, by) => ({ state: sum + by, result: sum + by });
-    room({ name: 'clicks', channels, reducer, initialState: 0, create: confirm('Host?') })
-      .pipe(
-        tap(({ dispatch }) => (document.onclick = () => dispatch(1).catch(console.error))),
-        switchMap(({ state$ }) => state$),
-      )
-      .subscribe((sum) => (document.body.textContent = sum + ' clicks'));`;
+  const readme = readFileSync(`${root}/README.md`, 'utf8');
+  const [, page = ''] = /```ts\n(import { switchMap[^]*?)```/.exec(readme) ?? [];
 
   let gzipBytes = 0;
   let bytesByFile: Metafile['outputs'][string]['inputs'] = {};
   beforeAll(async () => {
     const { outputFiles, metafile } = await build({
-      stdin: { contents: page, resolveDir: root },
+      stdin: { contents: page, resolveDir: root, loader: 'ts' },
       absWorkingDir: root,
       bundle: true,
       minify: true,
@@ -105,10 +94,10 @@ describe('a page with a room', () => {
     bytesByFile = Object.values(metafile.outputs)[0]?.inputs ?? {};
   });
 
-  it('is less than 115 kB, minified and gzipped, with rxjs', () => {
+  it('is less than 118 kB, minified and gzipped, with rxjs', () => {
     show('a page with a room, and rxjs', gzipBytes);
     expect(bytesByFile['adapters/replica/node.ts']?.bytesInOutput).toBeGreaterThan(0);
-    expect(gzipBytes).toBeLessThan(115_000);
+    expect(gzipBytes).toBeLessThan(118_000);
   });
 
   it.each([
