@@ -14,6 +14,7 @@ export default {
     ...[...targets, ...Object.values(manifest.bin)].map(sourceOf).filter((f) => f.endsWith('.ts')),
     'marble-tests/**/*.test.ts',
     'marble-tests/browser/*.page.ts',
+    'marble-tests/browser/dice-page.ts',
     'bench/transfers/postgres.ts',
     'examples/seats/{server.ts,page.tsx}',
     'examples/board/{*.ts,app/*}',

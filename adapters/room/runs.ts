@@ -37,7 +37,7 @@ export class Runs<State, Command, Result> {
   readonly run$ = new ReplaySubject<RunningMember<State, Command, Result>>(1);
   /** Emits when the subscription has ended. */
   readonly ended$ = new ReplaySubject<void>(1);
-  /** While it is subscribed, the current run asks to join a rival. Emits when it has ended for it. */
+  /** While it is subscribed, the current run asks to join a rival. Emits when it is added. */
   readonly changeSides$: Observable<Newcomer>;
   current!: RunningMember<State, Command, Result>;
   private store!: RoomStore;

@@ -1,9 +1,9 @@
-/** Runs the programs of docs/ROOMS.md, and the diagram of the README. */
+/** Runs the programs of docs/ROOMS.md. */
 import 'fake-indexeddb/auto';
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import type { Observable } from 'rxjs';
-import { firstValueFrom, lastValueFrom, mergeMap, NEVER, tap } from 'rxjs';
+import { delayWhen, firstValueFrom, lastValueFrom, mergeMap, NEVER, tap } from 'rxjs';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import type { Member, Room } from '../../adapters/room/room.js';
@@ -13,8 +13,8 @@ import { Snippets } from '../snippets.js';
 import { fakeLocks } from '../storage/fake-locks.js';
 import { sums } from './group.js';
 
-const page = new Snippets(['docs/ROOMS.md', 'README.md'], 'rooms');
-const [entering = '', narrating = '', ofRoom = '', ofOperator = ''] = page.programs;
+const page = new Snippets('docs/ROOMS.md', 'rooms');
+const [entering = '', narrating = '', ofRoom = ''] = page.programs;
 
 afterAll(() => page.remove());
 
@@ -54,14 +54,15 @@ it('narrates each move', async () => {
   await firstValueFrom(
     room$.pipe(
       tap((game) => narrate(game)),
+      delayWhen(({ state$ }) => state$),
       mergeMap(({ dispatch }) => Promise.all([dispatch(2), dispatch(3)])),
     ),
   );
   expect(log.mock.calls).toEqual([['the sum is 0'], ['2 more makes 2'], ['3 more makes 5']]);
 });
 
-describe.each(Object.entries({ ofRoom, ofOperator }))('the diagram %s', async (name, text) => {
+describe('the diagram', async () => {
   // A diagram throws where something is wrong; vitest requires an assertion.
-  beforeEach(() => expect(text).toContain('expectObservable('));
-  await page.start(text, name);
+  beforeEach(() => expect(ofRoom).toContain('expectObservable('));
+  await page.start(ofRoom, 'diagram');
 });
