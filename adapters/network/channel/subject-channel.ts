@@ -113,7 +113,7 @@ const ticksUntilAnswer = 3;
 const maxSilencesWithoutPong = 6;
 
 /**
- * Emits the channel when another node has sent something, and errors when the connection is lost.
+ * Emits the channel when a node or the relay has answered, and errors when the connection is lost.
  * Until then it sends only pings, because a WebSocketSubject buffers without a limit while it
  * connects. Afterwards the windows of `ChannelSender` limit what is unread.
  */
