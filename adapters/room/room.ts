@@ -13,6 +13,7 @@ import { defaultTimeoutMs } from './limits.js';
 import type { Room, RoomOptions, RoomStore } from './options.js';
 import { Runs } from './runs.js';
 
+export type { Action } from '../../lib/action.js';
 export { ConfigError } from '../../lib/config.js';
 export {
   CommandFailed,
