@@ -10,6 +10,7 @@ import type { Codec } from '../codec/values.js';
 import type { KeyValueBackend } from './durable-store.js';
 import { openStore } from './durable-store.js';
 import { released } from './group-commit.js';
+import { lockingOpenings } from './locking.js';
 import { damaged } from './records.js';
 import type { Store } from './store.js';
 import { StoreError } from './store.js';
@@ -52,9 +53,13 @@ const recordsPerRead = 128;
  * opened or is not complete (see `StoreFault`), and leaves the data unchanged. Rejects with a
  * ConfigError without Web Locks, which browsers only have on https and localhost.
  */
-export async function indexedDbStore<C, S>(
-  options: IndexedDbStoreOptions<C, S>,
-): Promise<Store<C, S>> {
+export function indexedDbStore<C, S>(options: IndexedDbStoreOptions<C, S>): Promise<Store<C, S>> {
+  const opening = open(options);
+  lockingOpenings.add(opening);
+  return opening;
+}
+
+async function open<C, S>(options: IndexedDbStoreOptions<C, S>): Promise<Store<C, S>> {
   const fault = validateNodeId(options.node);
   if (fault !== null) throw new ConfigError('node', fault);
   const where = `database ${JSON.stringify(options.database)}`;

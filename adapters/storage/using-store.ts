@@ -1,12 +1,13 @@
 import type { Observable, ObservableInput } from 'rxjs';
 import { defer, from, switchMap, tap } from 'rxjs';
 import { warnOfPromise } from '../clock/diagram-promises.js';
+import { lockingOpenings } from './locking.js';
 import { StoreError } from './store.js';
 
-/** How long a store that is still opening holds up the next one, which may have the same place. */
+/** How long a locking store that still opens holds up the next, which may have the same place. */
 const graceMs = 1000;
 
-/** Resolves when the store of each ended subscription is closed, or has opened for `graceMs`. */
+/** Resolves when the store of each ended subscription is closed, or is overdue. */
 let closing: Promise<unknown> = Promise.resolve();
 
 /** The stores of ended subscriptions that took longer to open. Each resolves when it is closed. */
@@ -16,8 +17,10 @@ const overdue = new Set<Promise<unknown>>();
  * Opens a store for each subscription, runs a node on it, and closes it at the end. Unlike `defer`,
  * it also closes a store whose node never ran, as when `switchMap` leaves while the store opens.
  *
- * It first waits until the stores of ended subscriptions are closed, but only a second for one that
- * is still opening. Until that one is closed, a StoreError 'locked' leads to another try.
+ * It first waits until the stores of ended subscriptions are closed, because their places are not
+ * known. If `open` has returned the promise of `indexedDbStore` itself, which may wait long for
+ * another tab, that opening holds up the next for a second only. Until it is closed, a StoreError
+ * 'locked' leads to another try.
  *
  *     const node$ = usingStore(
  *       () => indexedDbStore(options),
@@ -30,14 +33,21 @@ export function usingStore<Opened extends { close(): Promise<void> }, T>(
 ): Observable<T> {
   return defer(() => {
     let hasEnded = false;
+    let isLocking = false;
+    const tryOpen = (): Promise<Opened> => {
+      const attempt = open();
+      isLocking = lockingOpenings.has(attempt);
+      return attempt;
+    };
     const turn = closing;
-    const opening = turn.then(() => openBesideOverdue(open, () => hasEnded));
+    const opening = turn.then(() => openBesideOverdue(tryOpen, () => hasEnded));
     warnOfPromise(opening, 'usingStore', 'call memoryStore within defer');
     const close = (): void => {
       hasEnded = true;
       const closed = Promise.allSettled([opening.then((store) => store.close())]);
       const released = turn.then(async () => {
-        if (await settlesInGrace(opening)) return closed;
+        // Without a lock, two openings of one place could overwrite each other.
+        if (!isLocking || (await settlesInGrace(opening))) return closed;
         overdue.add(closed);
         void closed.then(() => overdue.delete(closed));
         return undefined;

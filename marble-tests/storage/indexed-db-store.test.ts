@@ -8,6 +8,7 @@ import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { byteCodec } from '../../adapters/codec/values.js';
 import { crc32 } from '../../adapters/codec/checksum.js';
 import { holdLock, indexedDbStore } from '../../adapters/storage/indexed-db-store.js';
+import { lockingOpenings } from '../../adapters/storage/locking.js';
 import type { StoreContent, Write } from '../../adapters/testing/storage-model.js';
 import { recoveredContent, nothing, applyWrite } from '../../adapters/testing/storage-model.js';
 import { storageAcceptance } from '../../adapters/testing/storage-acceptance.js';
@@ -409,4 +410,10 @@ it('erase leaves an empty store, which stays locked and takes another node', asy
   expect(recoveredContent(reopened.recovered)).toEqual(
     [{ hardState: { currentTerm: 1, votedFor: 'new' } }, append(0)].reduce(applyWrite, nothing),
   );
+});
+
+it('tells usingStore that it locks its database', async () => {
+  const opening = openAt(newDatabase());
+  expect(lockingOpenings.has(opening)).toBe(true);
+  await (await opening).close();
 });

@@ -1,6 +1,7 @@
 /** The order in which `usingStore` opens stores whose places it does not know. */
 import { map, NEVER, startWith, Subject, switchMap } from 'rxjs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { lockingOpenings } from '../../adapters/storage/locking.js';
 import { StoreError } from '../../adapters/storage/store.js';
 import { usingStore } from '../../adapters/storage/using-store.js';
 
@@ -20,6 +21,8 @@ interface Place {
   /** Another program holds the place until this frame. */
   readonly heldUntil?: number;
   readonly isDamaged?: boolean;
+  /** A store of the program, which may have no lock. */
+  readonly isOwn?: boolean;
 }
 
 /** Visits a place for each letter. Draws the stores that run, and `#` for an error. */
@@ -43,7 +46,11 @@ async function visit(route: string, places: Record<string, Place>): Promise<stri
   const route$ = new Subject<string>();
   const subscription = route$
     .pipe(
-      map((name) => () => open(name)),
+      map((name) => () => {
+        const opening = open(name);
+        if (!places[name]?.isOwn) lockingOpenings.add(opening);
+        return opening;
+      }),
       switchMap((each) => usingStore(each, ({ name }) => NEVER.pipe(startWith(name)))),
     )
     .subscribe({ next: draw, error: () => draw('#') });
@@ -64,6 +71,7 @@ it.each<[string, Record<string, Place>, string, string]>([
   ['later places do not wait for it again', { r: slow }, 'rb---g', '---b-g'],
   ['the same place opens after a short opening', { r: { opens: 2 } }, 'rr----', '--r---'],
   ['the same place opens after a long opening', { r: { opens: 8 } }, 'rr--------', '--------r-'],
+  ['a store of the program is awaited', { r: { opens: 6, isOwn: true } }, 'rb------', '------b-'],
   ['a store that has opened is closed first', { r: { closes: 6 } }, 'rbg------', 'r------g-'],
   ['a place of another program is refused', { b: { heldUntil: 9 } }, 'rb--', 'r#--'],
   ['a held place is tried each second', { r: slow, b: { heldUntil: 6 } }, 'rb-------', '-------b-'],
