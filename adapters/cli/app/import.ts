@@ -11,7 +11,7 @@ import { stripControlChars } from '../../codec/text.js';
 import { errorMessage, OutcomeUnknown } from '../../errors.js';
 import type { ClientFlags } from '../client-commands.js';
 import { exportLines } from '../import/export-lines.js';
-import type { KeyedRecord } from '../import/plain-rows.js';
+import type { FileRow, KeyedRecord } from '../import/file-row.js';
 import { PlainRows } from '../import/plain-rows.js';
 import type { Position } from '../import/position.js';
 import { describeLine, firstPosition } from '../import/position.js';
@@ -162,7 +162,7 @@ export class RecordImport {
     if (rows === undefined || table === undefined) return exportLines(input, table, this.position);
     const schema = await this.client.ask({ type: 'schema', table });
     this.plainRows = new PlainRows(schema, rows, this.position);
-    return this.plainRows.read(input);
+    return recordsOf(this.plainRows.read(input));
   }
 
   private async send(batch: Line[]): Promise<void> {
@@ -230,6 +230,10 @@ export class RecordImport {
     const edit = { type: 'set', table, key, record, keepsUnknown } as const;
     return isMissingOnly ? { ...edit, ifRevision: 0, skipsExisting: true } : edit;
   }
+}
+
+async function* recordsOf(rows: AsyncIterable<FileRow>): Source {
+  for await (const row of rows) yield row.read();
 }
 
 function rowRefusalOf(error: ErrorFields): string {

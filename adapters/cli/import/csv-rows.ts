@@ -19,6 +19,15 @@ export interface Dialect {
   readonly nullText: string | undefined;
 }
 
+export interface CsvRow {
+  /** Throws if the row is invalid. */
+  readonly cells: () => [name: string, cell: Cell][];
+  /** With a line break at its end. */
+  readonly bytes: () => Uint8Array;
+  /** The line with the names of the columns. */
+  readonly header: Uint8Array;
+}
+
 /** Each character is one byte, so that invalid UTF-8 is found in its own row. */
 interface RawRow {
   readonly record: string[];
@@ -26,6 +35,7 @@ interface RawRow {
 }
 
 const common: Options = { record_delimiter: ['\r\n', '\n', '\r'], relax_column_count: true };
+const lastBreak = /(\r\n?|\n)$/;
 const quoteRule = 'put the whole cell in quotes, and double each quote within it';
 
 /** Excel reads the delimiter from such a first line. */
@@ -50,20 +60,35 @@ export async function* csvRows(
   input: AsyncIterable<Buffer>,
   dialect: Dialect,
   position: Position,
-): AsyncGenerator<[name: string, cell: Cell][]> {
-  let names: string[] | undefined;
+): AsyncGenerator<CsvRow> {
+  let rowOf: ((row: RawRow) => CsvRow) | undefined;
   for await (const rows of rawRows(input, dialect.delimiter)) {
     for (const row of rows) {
-      const breaks = row.raw.replace(/(\r\n?|\n)$/, '').match(/\r\n?|\n/g)?.length ?? 0;
+      const breaks = row.raw.replace(lastBreak, '').match(/\r\n?|\n/g)?.length ?? 0;
       position.lastLine = position.line + breaks;
       const isEmpty = row.record.every((cell) => /^[ \t]*$/.test(cell));
       if (!isEmpty && !(position.line === 1 && sepLine.test(row.raw))) {
-        if (names === undefined) names = namesOf(row, dialect);
-        else yield namedCells(names, cellsOf(row, names, dialect));
+        if (rowOf === undefined) rowOf = readerOf(row, dialect);
+        else yield rowOf(row);
       }
       position.line = position.lastLine + 1;
     }
   }
+}
+
+/** Reads the header, and returns the reader of the rows below it. */
+function readerOf(first: RawRow, dialect: Dialect): (row: RawRow) => CsvRow {
+  const names = namesOf(first, dialect);
+  const header = lineOf(first);
+  return (row) => ({
+    cells: () => namedCells(names, cellsOf(row, names, dialect)),
+    bytes: () => lineOf(row),
+    header,
+  });
+}
+
+function lineOf({ raw }: RawRow): Uint8Array {
+  return Buffer.from(`${raw.replace(lastBreak, '')}\n`, 'latin1');
 }
 
 /** Yields all rows before an invalid one, which the parser's own iterator would drop. */

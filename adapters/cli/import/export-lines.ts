@@ -5,7 +5,7 @@ import { maxValueBytes } from '../../store/index.js';
 import { readJson } from '../app/text.js';
 import { InputError } from '../input.js';
 import { readLines } from '../lines.js';
-import type { KeyedRecord } from './plain-rows.js';
+import type { KeyedRecord } from './file-row.js';
 import type { Position } from './position.js';
 
 type Exported = KeyedRecord & { readonly table: string };

@@ -16,11 +16,18 @@ const mayBeInexact = /(?:^|[:,[])\s*-?(?:\d{16}|\d+[.e][\d.e+-]*\s*(?:[,}\]]|$))
 /** A row shrinks when it loses Mongo's tags and ignored columns. */
 const maxRowBytes = 4 * maxValueBytes;
 
+export interface JsonRow {
+  /** Throws if the row is invalid. */
+  readonly fields: () => Fields;
+  /** With a line break at its end. */
+  readonly bytes: () => Uint8Array;
+}
+
 /** The input is UTF-8. */
 export async function* jsonRows(
   input: AsyncIterable<Buffer>,
   position: Position,
-): AsyncGenerator<Fields> {
+): AsyncGenerator<JsonRow> {
   const splitter = new Splitter(position);
   for await (const chunk of input) {
     for (const row of splitter.rowsOf(chunk)) yield row;
@@ -55,7 +62,7 @@ class Splitter {
 
   constructor(private readonly position: Position) {}
 
-  *rowsOf(chunk: Buffer): Generator<Fields> {
+  *rowsOf(chunk: Buffer): Generator<JsonRow> {
     let start = 0;
     for (let at = 0; at < chunk.length; at += 1) {
       const byte = chunk[at] as number;
@@ -101,15 +108,23 @@ class Splitter {
       throw new InputError(`it has over ${maxJsonBytes} bytes: ${form}`);
   }
 
-  private row(last: Buffer): Fields {
+  private row(last: Buffer): JsonRow {
     this.keep(last);
     this.position.lastLine = this.line;
     const pieces = this.pieces.splice(0);
-    const text = utf8Text(pieces.length === 1 ? last : Buffer.concat(pieces));
-    const row = parseExactly(text) as Fields;
-    if (Object.keys(row).length === this.fieldCount) return row;
-    return refuse(repeatedName(text), 'is the name of two fields: rename one');
+    const bytes = pieces.length === 1 ? last : Buffer.concat(pieces);
+    const { fieldCount } = this;
+    return {
+      fields: () => fieldsOf(utf8Text(bytes), fieldCount),
+      bytes: () => Buffer.concat([bytes, Buffer.from('\n')]),
+    };
   }
+}
+
+function fieldsOf(text: string, fieldCount: number): Fields {
+  const row = parseExactly(text) as Fields;
+  if (Object.keys(row).length === fieldCount) return row;
+  return refuse(repeatedName(text), 'is the name of two fields: rename one');
 }
 
 /** `row_to_json` repeats names after a join, and `JSON.parse` keeps only the last value. */

@@ -5,17 +5,13 @@ import { errorMessage } from '../../errors.js';
 import { InputError } from '../input.js';
 import { csvRows, delimiterOf } from './csv-rows.js';
 import { openUtf8 } from './encoding.js';
+import type { FileRow, KeyedRecord } from './file-row.js';
 import { jsonRows } from './json-rows.js';
 import type { Position } from './position.js';
 import type { RowFlags } from './row-flags.js';
 import { quoted, refuse } from './scalars.js';
 import { Shape } from './shape.js';
 import { Values } from './values.js';
-
-export interface KeyedRecord {
-  readonly key: string;
-  readonly record: unknown;
-}
 
 type Row<Cell> = readonly (readonly [name: string, cell: Cell])[];
 type Convert<Cell> = (cell: Cell, shape: Shape) => unknown;
@@ -35,6 +31,7 @@ export class PlainRows {
   private readonly lineOfKey = new Map<string, number>();
   private keyBytes = 0;
   private isRead = false;
+  private header: Uint8Array = new Uint8Array();
 
   constructor(
     schema: JsonSchema,
@@ -58,13 +55,23 @@ export class PlainRows {
     return texts;
   }
 
-  /** If it throws, the position is that of the invalid row. */
-  async *read(input: AsyncIterable<Buffer>): AsyncGenerator<KeyedRecord> {
+  /**
+   * What a file with the `bytes()` of rows must begin with, so that the same options read it in the
+   * same way. It is known after the first row. A byte order mark overrides `--encoding`.
+   */
+  get preamble(): Uint8Array {
+    const mark = this.flags.encoding === undefined ? '' : '\ufeff';
+    return Buffer.concat([Buffer.from(mark), this.header]);
+  }
+
+  /** The position is that of the last row that it has yielded, or of the fault that it throws. */
+  async *read(input: AsyncIterable<Buffer>): AsyncGenerator<FileRow> {
     const { flags, values, position } = this;
     const { head, chunks } = await openUtf8(input, flags.encoding);
     if (/^\s*[[{]/.test(head)) {
-      for await (const row of jsonRows(chunks, position)) {
-        yield this.recordOf(Object.entries(row), (json, shape) => values.ofJson(json, shape));
+      const convert: Convert<unknown> = (json, shape) => values.ofJson(json, shape);
+      for await (const { fields, bytes } of jsonRows(chunks, position)) {
+        yield { read: () => this.recordOf(Object.entries(fields()), convert), bytes };
       }
       this.isRead = true;
       return;
@@ -73,8 +80,10 @@ export class PlainRows {
     // Where the decimal mark is a comma, spreadsheets use another delimiter.
     const mark = flags.decimal ?? (delimiter === ',' ? undefined : 'unknown');
     const dialect = { delimiter, key: flags.key, nullText: flags.null };
-    for await (const row of csvRows(chunks, dialect, position)) {
-      yield this.recordOf(row, (cell, shape) => values.ofCell(cell, shape, mark));
+    const convert: Convert<string | null> = (cell, shape) => values.ofCell(cell, shape, mark);
+    for await (const { cells, bytes, header } of csvRows(chunks, dialect, position)) {
+      this.header = header;
+      yield { read: () => this.recordOf(cells(), convert), bytes };
     }
     this.isRead = true;
   }
@@ -94,11 +103,14 @@ export class PlainRows {
         const value = convert(cell, this.shapeOf(name));
         if (value !== undefined) record[field] = value;
       } catch (cause) {
-        const path = quoted([name, ...this.values.path].join('.'));
+        const path = quoted([name, ...this.values.path.splice(0)].join('.'));
         throw new InputError(`${path}: ${errorMessage(cause)}`, { cause });
       }
     }
-    if (key !== undefined) return { key, record };
+    if (key !== undefined) {
+      this.keep(key);
+      return { key, record };
+    }
     const names = row.slice(0, 20).map(([name]) => quoted(name));
     return refuse(this.flags.key, `is not among the fields [${names.join(', ')}]: correct --key`);
   }
@@ -114,12 +126,16 @@ export class PlainRows {
     if (line !== undefined) {
       refuse(key, `is also a key in line ${line}: delete one row, or give another --key`);
     }
+    return key;
+  }
+
+  /** Only a valid row takes its key. */
+  private keep(key: string): void {
     this.keyBytes += key.length + seenKeys.bytesEach;
     if (this.keyBytes > seenKeys.maxBytes) {
       throw new InputError('there are too many keys to find repeated ones: split the file');
     }
     this.lineOfKey.set(key, this.position.line);
-    return key;
   }
 
   private fieldOf(column: string): string {

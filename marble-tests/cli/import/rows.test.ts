@@ -56,7 +56,10 @@ async function read(file: string | Buffer, flags = '', schema: Schema = Row) {
   const chunks = Array.from({ length }, (_, n) => bytes.subarray(n * size, (n + 1) * size));
   const records: Record<string, unknown> = {};
   try {
-    for await (const { key, record } of rows.read(Readable.from(chunks))) records[key] = record;
+    for await (const row of rows.read(Readable.from(chunks))) {
+      const { key, record } = row.read();
+      records[key] = record;
+    }
     return { records, said: rows.warnings.join(' ') };
   } catch (error) {
     return {

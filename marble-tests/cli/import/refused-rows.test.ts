@@ -1,0 +1,53 @@
+/** A reader of plain rows goes on after an invalid row, and gives its bytes for a second run. */
+import { Readable } from 'node:stream';
+import { expect, it } from 'vitest';
+import { z } from 'zod';
+import { jsonSchemaOf } from '../../../adapters/app/model/json-schema.js';
+import { PlainRows } from '../../../adapters/cli/import/plain-rows.js';
+import { firstPosition } from '../../../adapters/cli/import/position.js';
+import { errorMessage } from '../../../adapters/errors.js';
+
+const schema = jsonSchemaOf(z.object({ n: z.number(), list: z.array(z.number()) }));
+
+async function rescue(file: Buffer, encoding?: string) {
+  const flags = encoding === undefined ? { key: 'id' } : { key: 'id', encoding };
+  const rows = new PlainRows(schema, flags, firstPosition());
+  const keys: string[] = [];
+  const causes: string[] = [];
+  const refused: Uint8Array[] = [];
+  for await (const row of rows.read(Readable.from([file]))) {
+    try {
+      keys.push(row.read().key);
+    } catch (error) {
+      causes.push(errorMessage(error));
+      refused.push(row.bytes());
+    }
+  }
+  return { keys, causes, rest: Buffer.concat([rows.preamble, ...refused]) };
+}
+
+it.each([
+  ['a bad value', 'id;n\r\n1;"x\r\n""y"""\r\n1;1', 'id;n\n1;"x\r\n""y"""\n'],
+  ['too many cells', 'id,n\r2,1,1\r1,1', 'id,n\n2,1,1\n'],
+  ['invalid UTF-8', 'id,n\n1,1\n2,\xe9', 'id,n\n2,\xe9\n'],
+  ['an ambiguous NULL', 'sep=,\nid,n\n2,NULL\n1,1', 'id,n\n2,NULL\n'],
+  ['a repeated header', 'id,n\nid,n\n1,1', 'id,n\nid,n\n'],
+  ['invalid JSON', '{"id":2,}\n{"id":1}', '{"id":2,}\n'],
+  ['a repeated field', '[{"id":2,"id":3},{"id":1}]', '{"id":2,"id":3}\n'],
+  ['no key', '[{"n":2},{"id":1},{\n"n":3}]', '{"n":2}\n{\n"n":3}\n'],
+])('goes on after %s, and a second run refuses the same', async (_, file, rest) => {
+  const first = await rescue(Buffer.from(file, 'latin1'));
+  expect([first.keys, first.rest.toString('latin1')]).toEqual([['1'], rest]);
+  expect(await rescue(first.rest)).toEqual({ ...first, keys: [] });
+});
+
+it('names the place of each fault without that of the previous one', async () => {
+  const { causes } = await rescue(Buffer.from('{"id":1,"list":["x"]}{"id":2,"n":"x"}'));
+  expect(causes.map((cause) => cause.split(':')[0])).toEqual(['"list.0"', '"n"']);
+});
+
+it('gives rows of another encoding so that the same --encoding reads them', async () => {
+  const first = await rescue(Buffer.from('id,n\n1,é', 'latin1'), 'windows-1252');
+  expect(first.causes[0]).toContain('"é"');
+  expect(await rescue(first.rest, 'windows-1252')).toEqual(first);
+});
