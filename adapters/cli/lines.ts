@@ -11,11 +11,38 @@ export async function* openInput(file: string): AsyncGenerator<Buffer> {
   yield* file === '-' ? process.stdin : createReadStream(file);
 }
 
-/** Yields each line, trimmed. Throws an InputError instead of an invalid one. */
+/** A line that is not decoded yet. */
+export class RawLine {
+  /** Each character is one byte. */
+  constructor(private readonly latin1: string) {}
+
+  /** Trimming also removes a byte order mark. Throws if the line is not UTF-8. */
+  text(): string {
+    return textOf(Buffer.from(this.latin1, 'latin1')).trim();
+  }
+
+  /** With a line break. */
+  bytes(): Uint8Array {
+    return Buffer.from(`${this.latin1}\n`, 'latin1');
+  }
+
+  /** In bytes. */
+  get length(): number {
+    return this.latin1.length;
+  }
+
+  get isBlank(): boolean {
+    return (
+      !this.latin1.includes('{') && Buffer.from(this.latin1, 'latin1').toString().trim() === ''
+    );
+  }
+}
+
+/** Throws an InputError instead of a line that is too long. */
 export async function* readLines(
   input: AsyncIterable<Buffer>,
   maxBytes: number = maxJsonBytes,
-): AsyncGenerator<string> {
+): AsyncGenerator<RawLine> {
   let rest = '';
   let isAfterReturn = false;
   for await (const chunk of asUtf8(input)) {
@@ -26,16 +53,11 @@ export async function* readLines(
     rest += first;
     if (rest.length > maxBytes) throw new InputError(`it has over ${maxBytes} bytes`);
     for (const next of others) {
-      yield decoded(rest);
+      yield new RawLine(rest);
       rest = next;
     }
   }
-  if (rest !== '') yield decoded(rest);
-}
-
-/** Trimming also removes a byte order mark. */
-function decoded(line: string): string {
-  return textOf(Buffer.from(line, 'latin1')).trim();
+  if (rest !== '') yield new RawLine(rest);
 }
 
 /** Windows PowerShell writes UTF-16. `encoding` applies to a file without a byte order mark. */

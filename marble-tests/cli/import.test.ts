@@ -1,7 +1,7 @@
 /** What `import` makes of its input, and how keys and values are printed. */
 import { Readable } from 'node:stream';
 import { expect, it, vi } from 'vitest';
-import { Import } from '../../adapters/cli/import-command.js';
+import { Import } from '../../adapters/cli/import/keys.js';
 import { toText } from '../../adapters/cli/json.js';
 import { forTerminal } from '../../adapters/cli/output.js';
 import { OutcomeUnknown } from '../../adapters/errors.js';

@@ -60,7 +60,13 @@ export class Admin {
 
   /** Those that the operator may read, with that of the timers. */
   tables(how?: ReadOptions): Promise<TableSummary[]> {
-    return this.read(how, () => summariesOf(this.sessions.runtime.state, this.who));
+    const { app, state } = this.sessions.runtime;
+    const ofPresence = new Set(Object.values(app.procedures).map(({ table }) => table));
+    return this.read(how, () =>
+      summariesOf(state, this.who).map((table) =>
+        ofPresence.has(table.name) ? { ...table, hasPresence: true } : table,
+      ),
+    );
   }
 
   /** The types of a table's fields, for an operator who may read some of its records. */

@@ -1,11 +1,15 @@
 /** Applies the schema of a table to a record of an operator. This runs code of the app. */
 import { errorMessage } from '../../errors.js';
+import type { Key } from '../../store/index.js';
+import type { AppState } from '../data/app-state.js';
+import { collisionsOf, entriesOf, requireShortLists } from '../data/entries.js';
 import type { TableLayout } from '../data/layout.js';
-import { countPaths, withDefaults } from '../data/rows.js';
+import { keyOfText } from '../data/layout.js';
+import { copyOf, countPaths, isSameRow, withDefaults } from '../data/rows.js';
 import { InvalidRecord, UnknownFields } from '../data/unknown-fields.js';
 import { AppError, codes } from '../wire/errors.js';
 import type { Schema } from '../model/schema.js';
-import { adminCodes } from './errors.js';
+import { adminCodes, keepUnknownHint } from './errors.js';
 
 /**
  * The record to store. It has a field that the schema does not know only if both `given` and
@@ -19,11 +23,23 @@ export function checkedRecord(table: TableLayout, given: unknown, known: unknown
     table.schema === null
       ? row
       : checked(table.schema, known, (fields) => fields.restore(row, fields.parse(row)));
+  if (record === undefined) throw new AppError(codes.invalid, "a record can't be undefined");
   const after = countPaths(record);
   const [dropped] = [...before].find(([path, count]) => count > (after.get(path) ?? 0)) ?? [];
   if (dropped === undefined) return record;
   const text = `the schema would drop the field ${dropped}: correct it, or leave it out`;
   throw new AppError(adminCodes.unknownField, text);
+}
+
+/** Whether `given` equals the stored record, as it is or after the schema. It may change `given`. */
+export function isStoredAs(table: TableLayout, given: unknown, stored: unknown): boolean {
+  const row = withDefaults(table, stored);
+  if (isSameRow(withDefaults(table, given), row)) return true;
+  try {
+    return isSameRow(withDefaults(table, checkedRecord(table, given, copyOf(row))), row);
+  } catch {
+    return false;
+  }
 }
 
 /** Says how a stored record breaks the schema, or null. It may change the record. */
@@ -34,6 +50,38 @@ export function faultOf(table: TableLayout, record: unknown): string | null {
   } catch (error) {
     return errorMessage(error).slice(0, 1000);
   }
+}
+
+export interface FoundRecord {
+  readonly state: AppState;
+  readonly table: TableLayout;
+  readonly key: string;
+  readonly record: unknown;
+}
+
+/** Says why an import into an empty table would refuse it, or null. It may change the record. */
+export function importFaultOf({ state, table, key, record: given }: FoundRecord): string | null {
+  try {
+    const record = checkedRecord(table, given, undefined);
+    const id = keyOfText(key);
+    requireShortLists(table, id, undefined, record);
+    return duplicateOf(state, table, id, record);
+  } catch (error) {
+    const isUnknown = error instanceof AppError && error.code === adminCodes.unknownField;
+    return errorMessage(error).slice(0, 1000) + (isUnknown ? keepUnknownHint : '');
+  }
+}
+
+/** Records that are older than a unique index can break it. An import takes the first of them. */
+function duplicateOf(state: AppState, table: TableLayout, id: Key, record: unknown): string | null {
+  for (const index of table.indexes.filter((each) => state.indexes.duplicates.get(each))) {
+    for (const entry of entriesOf(index, id, record)) {
+      const same = collisionsOf(index, entry);
+      if (same === null || state.store.keys.count({ ...same, end: entry.key }) === 0) continue;
+      return `another record has this ${index.fields.join(' and ')}`;
+    }
+  }
+  return null;
 }
 
 function checked(

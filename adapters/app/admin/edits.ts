@@ -25,7 +25,7 @@ import { isFault } from '../run/runtime.js';
 import { nodeTimes } from '../wire/time-limits.js';
 import { triggerOf } from '../run/blame.js';
 import { plainValues } from '../model/users.js';
-import { checkedRecord } from './checks.js';
+import { checkedRecord, isStoredAs } from './checks.js';
 import { adminCodes, noSuchTable } from './errors.js';
 import type { Import, ImportProgress, Outcome } from './import-part.js';
 import { ImportPart } from './import-part.js';
@@ -63,6 +63,8 @@ export interface Edited {
   readonly count: number;
   /** The positions of those among them that have left an existing record alone. */
   readonly skipped?: readonly number[] | undefined;
+  /** The positions of the skipped edits that differ from their records. 0.5 does not send it. */
+  readonly different?: readonly number[] | undefined;
   /** Only for an import: what triggers have done in these edits. */
   readonly effects?: readonly TriggerEffect[] | undefined;
   /** Only for an import: send it with the next part. */
@@ -81,6 +83,7 @@ export function runEdits(
   const slice = new TimeSlice(clock, nodeTimes.stepMs);
   let count = 0;
   let skipped: number[] | undefined;
+  const different: number[] = [];
   let readBytes = 0;
   let written = 0;
   const keys = new Set<string>();
@@ -88,6 +91,7 @@ export function runEdits(
   const edited = (error?: ErrorFields): Edited => ({
     count,
     skipped,
+    different: skipped && different,
     effects: imported?.effects,
     progress: imported?.progress,
     error,
@@ -102,7 +106,8 @@ export function runEdits(
     try {
       const run = (): Outcome => draft.run('an edit', Infinity, () => runEdit(app, draft, edit));
       const outcome = imported ? imported.run(edit, run) : run();
-      if (outcome === 'skipped') (skipped ??= []).push(count);
+      if (outcome !== 'done') (skipped ??= []).push(count);
+      if (outcome === 'different') different.push(count);
     } catch (error) {
       const trigger = triggerOf(error);
       if (trigger !== undefined && !isUnavailable(error)) {
@@ -142,7 +147,10 @@ function runEdit(app: App, draft: Draft, edit: Edit<Uint8Array>): Outcome {
     throw new AppError(adminCodes.forbidden, text);
   }
   const stored = draft.peek(table.prefix + keyOfText(edit.key));
-  if (edit.skipsExisting && edit.ifRevision === 0 && stored !== null) return 'skipped';
+  if (edit.type === 'set' && edit.skipsExisting && edit.ifRevision === 0 && stored !== null) {
+    const isEqual = isStoredAs(table, plainValues.decode(edit.record), decodeRecord(stored));
+    return isEqual ? 'equal' : 'different';
+  }
   requireRevision(stored, edit);
   if ((table.name === timersTable) !== ['retry', 'cancel', 'skip'].includes(edit.type)) {
     throw new AppError(codes.invalid, 'use retry or cancel for a timer, and only for a timer');
@@ -183,7 +191,6 @@ function set(
   if (obstacle !== null) throw conflict(`the leader ${obstacle}`);
   const known = edit.keepsUnknown ? plainValues.decode(edit.record) : before;
   const record = checkedRecord(table, plainValues.decode(edit.record), known);
-  if (record === undefined) throw new AppError(codes.invalid, "a record can't be undefined");
   // The record has passed the schema, which must not transform it twice.
   try {
     new Table(draft, { ...table, schema: null }).set(edit.key, record);

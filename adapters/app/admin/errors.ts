@@ -15,11 +15,15 @@ export const adminCodes = {
   needsRevision: 'rxraft/needs-revision',
   /** `--missing` finds a record that a trigger of the same import may have created. */
   displaced: 'rxraft/displaced',
+  /** A trigger would change a table that the same import has filled. */
+  doubling: 'rxraft/doubling',
   /** The schema would drop a field. */
   unknownField: 'rxraft/unknown-field',
   /** The leader runs a release without these operations. */
   oldLeader: 'rxraft/old-leader',
 } as const;
+
+export const keepUnknownHint = '. --keep-unknown stores unknown fields';
 
 export function noSuchTable({ tables }: AppState, name: string): AppError {
   const names = [...tables.keys()].filter((each) => each !== timersTable).join(', ');

@@ -3,16 +3,13 @@
  * write to a table. An import has many parts, so its client carries the `ImportProgress`.
  */
 import { revisionOf } from '../../store/index.js';
-import { decodeRecord } from '../data/app-state.js';
 import { keyOfText } from '../data/layout.js';
-import { isSameRow } from '../data/rows.js';
 import type { TriggerEffect } from '../data/trigger-effects.js';
 import { sumOfEffects } from '../data/trigger-effects.js';
 import type { Draft } from '../leader/draft.js';
 import { isLeftToPass, triggersIn } from '../leader/trigger-entries.js';
 import { withTriggerMode } from '../leader/trigger-modes.js';
 import type { TriggerMode } from '../model/migration.js';
-import { plainValues } from '../model/users.js';
 import { AppError } from '../wire/errors.js';
 import { adminCodes } from './errors.js';
 
@@ -39,12 +36,12 @@ export interface Import {
   readonly progress?: ImportProgress | undefined;
 }
 
-export type Outcome = 'skipped' | 'done';
+/** `equal` and `different`: the record exists, and `--missing` has left it alone. */
+export type Outcome = 'done' | 'equal' | 'different';
 
 interface Line {
   readonly table: string;
   readonly key: string;
-  readonly record?: Uint8Array;
 }
 
 export class ImportPart {
@@ -72,8 +69,9 @@ export class ImportPart {
     const { length } = draft.writes;
     const { result, effects, changes } = withTriggerMode(draft, mode, edit);
     const own = keyOfText(`${line.table}/${line.key}`);
-    if (result === 'skipped') {
-      this.onSkipped(line, own);
+    if (result !== 'done') {
+      this.note(result, line.table);
+      if (result === 'different') this.requireOlder(line, own);
       return result;
     }
     const others = changes.filter(({ key }) => key !== own);
@@ -81,7 +79,7 @@ export class ImportPart {
     const refusal = this.refusePass(line) ?? (filled && doublingOf(line.table, filled.table));
     if (refusal !== undefined) {
       draft.undo(length);
-      throw new AppError(adminCodes.conflict, refusal);
+      throw refusal;
     }
     this.note('stored', line.table);
     for (const { table, isNew } of others) {
@@ -99,12 +97,10 @@ export class ImportPart {
   }
 
   /** Throws an AppError if the record may be in the way only because of this import. */
-  private onSkipped({ table, record }: Line, key: string): void {
+  private requireOlder({ table }: Line, key: string): void {
     const stored = this.draft.current(key);
-    const isEqual = isSameRow(decodeRecord(stored), record && plainValues.decode(record));
-    this.note(isEqual ? 'equal' : 'different', table);
     const { created, revision } = this.progress;
-    if (isEqual || stored === null || !created.includes(table)) return;
+    if (stored === null || !created.includes(table)) return;
     if (!this.draft.isPending(key) && revisionOf(stored) <= revision) return;
     throw new AppError(
       adminCodes.displaced,
@@ -114,7 +110,7 @@ export class ImportPart {
   }
 
   /** A pass would later show the record to its trigger, without the limits of the mode. */
-  private refusePass({ table, key }: Line): string | undefined {
+  private refusePass({ table, key }: Line): AppError | undefined {
     const { draft, mode } = this;
     if (mode === 'all') return undefined;
     const passing = triggersIn(draft).find(
@@ -123,7 +119,10 @@ export class ImportPart {
     );
     if (passing === undefined) return undefined;
     const cause = `the pass of the trigger ${passing.name} would ignore --triggers ${mode}`;
-    return `${cause}: wait until rxraft status shows no open pass`;
+    return new AppError(
+      adminCodes.conflict,
+      `${cause}: wait until rxraft status shows no open pass`,
+    );
   }
 
   private note(event: Exclude<keyof ImportProgress, 'revision'>, table: string): void {
@@ -132,10 +131,11 @@ export class ImportPart {
   }
 }
 
-function doublingOf(table: string, other: string): string {
-  return (
+function doublingOf(table: string, other: string): AppError {
+  return new AppError(
+    adminCodes.doubling,
     `its triggers would change ${other}, which this import has filled, so a total could count ` +
-    `the record twice. Do not repeat this command. If the file's records of ${other} come from ` +
-    `the same moment of this app, they include ${table}: import the rest with --triggers none`
+      `the record twice. Do not repeat this command. If the file's records of ${other} come from ` +
+      `the same moment of this app, they include ${table}: import the rest with --triggers none`,
   );
 }

@@ -20,7 +20,8 @@ import { withDefaults } from '../data/rows.js';
 import { AppError, codes } from '../wire/errors.js';
 import { awaitedMigration } from '../leader/migration-progress.js';
 import type { Runtime } from '../run/runtime.js';
-import { faultOf } from './checks.js';
+import type { FoundRecord } from './checks.js';
+import { faultOf, importFaultOf } from './checks.js';
 import { adminCodes } from './errors.js';
 import { recordText } from './record-text.js';
 import { maySeeSecrets } from './secret-rights.js';
@@ -32,6 +33,8 @@ export interface TableSummary {
   /** The table is secret, and the operator is no admin. */
   readonly isLocked?: true;
   readonly lastMigration?: string;
+  /** A presence keeps records in it. */
+  readonly hasPresence?: true;
   /** Their names, if it has any. */
   readonly triggers?: readonly string[];
   readonly indexes: readonly {
@@ -47,7 +50,7 @@ export interface Row {
   /** Its `recordText`, with the defaults of the table. */
   readonly record: string;
   readonly revision: number;
-  /** How it breaks the schema. */
+  /** How it breaks the schema. In an export: why an import into an empty table would refuse it. */
   readonly fault: string | null;
 }
 
@@ -73,6 +76,8 @@ interface ReadingNode {
   readonly runtime: Runtime;
   readonly scheduler: SchedulerLike;
 }
+
+type Check = (found: FoundRecord) => string | null;
 
 const page = { rows: 500, bytes: 256 << 10 };
 
@@ -143,7 +148,7 @@ export async function* exportRows(
   try {
     for (const range of frozen) {
       for (let records = state.read(() => nextOf(range)); records.length > 0;) {
-        const rows = state.read(() => firstRows(node, records));
+        const rows = state.read(() => firstRows(node, records, page.rows, importFaultOf));
         yield { rows, total, revision };
         await new Promise((resolve) => node.scheduler.schedule(resolve));
         records =
@@ -182,13 +187,14 @@ export function firstRows(
   { runtime: { state, runLimit }, scheduler }: ReadingNode,
   records: Iterable<StoredRecord>,
   limit: number = page.rows,
+  check: Check = ({ table, record }) => faultOf(table, record),
 ): Row[] {
   const rows: Row[] = [];
   const stop = runLimit.watch('the schema of a table', () => {
     const slice = new TimeSlice(scheduler);
     let bytes = 0;
     for (const record of records) {
-      rows.push(rowOf(state, record));
+      rows.push(rowOf(state, record, check));
       bytes += record.length;
       if (rows.length >= limit || bytes > page.bytes || slice.isOver) return;
     }
@@ -198,7 +204,7 @@ export function firstRows(
 }
 
 /** Records outlast the definition of their table. */
-function rowOf(state: AppState, stored: StoredRecord): Row {
+function rowOf(state: AppState, stored: StoredRecord, check: Check): Row {
   const path = textOfKey(keyOf(stored));
   const table = path.slice(0, path.indexOf('/'));
   const layout = state.tables.get(table);
@@ -212,7 +218,9 @@ function rowOf(state: AppState, stored: StoredRecord): Row {
   }
   const value = layout ? withDefaults(layout, decodeRecord(stored)) : decodeRecord(stored);
   const record = recordText(value);
-  const fault = layout ? faultOf(layout, value) : 'the app does not define this table';
+  const fault = layout
+    ? check({ state, table: layout, key, record: value })
+    : 'the app does not define this table';
   return { table, key, record, revision: revisionOf(stored), fault };
 }
 

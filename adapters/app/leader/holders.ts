@@ -36,6 +36,9 @@ import type { Draft } from './draft.js';
 /** The name of a call that renews or deletes. One that writes has the presence's name after it. */
 export const presenceCall = '$presence ';
 
+/** The form of their keys: a `randomId`, and a number. */
+export const presenceKey = /^[\da-z]{1,7}(-[\da-z]{1,7}){2}\.\d+$/;
+
 /** Without `record`, it only renews. */
 export interface PresenceInput {
   readonly holder: string;

@@ -146,7 +146,8 @@ async function* pagesOf(
   if (reply.statusCode !== 200) resultOf(await textOf(reply));
   const { socket } = reply;
   try {
-    for await (const line of readLines(reply, maxReplyBytes)) {
+    for await (const raw of readLines(reply, maxReplyBytes)) {
+      const line = raw.text();
       if (!line.startsWith('data: ')) continue;
       const page = resultOf(line.slice('data: '.length)) as ExportedRows;
       // A slow output is no fault of the node.

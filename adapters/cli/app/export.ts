@@ -1,5 +1,6 @@
 /** What `export` does with an app: it writes the records of one revision as JSON Lines. */
 import { adminCodes } from '../../app/admin/errors.js';
+import { timersTable } from '../../app/data/layout.js';
 import { AppError } from '../../app/wire/errors.js';
 import { isStandardOutput } from '../../server/output-file.js';
 import { writeExport } from '../export-output.js';
@@ -55,6 +56,9 @@ export async function exportRecords(
   process.stderr.write(
     `Exported ${recordCount(seen.done)}${scope} at revision ${seen.revision}${target}.\n`,
   );
+  if (seen.done > 0 && prefix.startsWith(`${timersTable}/`)) {
+    printNote('An import would refuse timers: schedule them with a command of your app.');
+  }
   if (seen.faults === 0) return;
   const rest = seen.faults > named.length ? '…\n' : '';
   process.stderr.write(

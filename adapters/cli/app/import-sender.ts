@@ -7,7 +7,13 @@ import type { TriggerEffect } from '../../app/data/trigger-effects.js';
 import { describeEffects, sumOfEffects } from '../../app/data/trigger-effects.js';
 import type { TriggerMode } from '../../app/model/migration.js';
 import { AppError } from '../../app/wire/errors.js';
+import { errorMessage } from '../../errors.js';
 import type { AdminClient } from './admin-client.js';
+
+export const upgradeHint = '. For --missing, upgrade all nodes';
+
+/** What a node of 0.4 answers to `skipsExisting`. */
+const unknownOption = /^the request is invalid.*"skipsExisting"$/;
 
 export class ImportSender {
   /** Those of the lines that are done. */
@@ -24,7 +30,12 @@ export class ImportSender {
 
   /** Applies the first edits. Rejects as `AdminClient` does. */
   async send(edits: Edit<string>[]): Promise<Edited> {
-    const edited = await this.ask(edits);
+    const edited = await this.ask(edits).catch((error: unknown) => {
+      const text = errorMessage(error);
+      throw unknownOption.test(text)
+        ? new AppError(adminCodes.oldLeader, text + upgradeHint)
+        : error;
+    });
     for (const { table } of edits.slice(0, edited.count)) this.tables.add(table);
     this.progress = edited.progress ?? this.progress;
     this.effects = sumOfEffects([...this.effects, ...(edited.effects ?? [])]);

@@ -3,65 +3,72 @@ import { existsSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Edit } from '../../app/admin/edits.js';
 import { adminCodes } from '../../app/admin/errors.js';
+import type { TableSummary } from '../../app/admin/reads.js';
 import { requireRoom, toTagged } from '../../app/admin/record-text.js';
+import { presenceKey } from '../../app/leader/holders.js';
 import type { TriggerMode } from '../../app/model/migration.js';
 import type { ErrorFields } from '../../app/wire/errors.js';
 import { codes } from '../../app/wire/errors.js';
 import { stripControlChars } from '../../codec/text.js';
-import { errorMessage, OutcomeUnknown } from '../../errors.js';
+import { errorMessage } from '../../errors.js';
 import type { ClientFlags } from '../client-commands.js';
 import { exportLines } from '../import/export-lines.js';
-import type { FileRow, KeyedRecord } from '../import/file-row.js';
+import type { FileRow } from '../import/file-row.js';
 import { PlainRows } from '../import/plain-rows.js';
 import type { Position } from '../import/position.js';
 import { describeLine, firstPosition } from '../import/position.js';
+import type { MissingOptions, Reason } from '../import/rest.js';
+import { Rest } from '../import/rest.js';
 import type { RowFlags } from '../import/row-flags.js';
 import { rowFlagsOf } from '../import/row-flags.js';
+import type { ImportJob } from '../import/run.js';
+import { runImport } from '../import/run.js';
 import { InputError, UsageError } from '../input.js';
-import { openInput } from '../lines.js';
 import { printNote } from '../past/flags.js';
-import { withProgress } from '../progress.js';
 import { AdminClient } from './admin-client.js';
-import { ImportSender } from './import-sender.js';
+import { ImportSender, upgradeHint } from './import-sender.js';
 import { leftCount, pathOf, recordCount, refusalOf } from './text.js';
 
+type SetEdit = Edit<string> & { readonly type: 'set' };
+
 interface Line extends Readonly<Position> {
-  readonly edit: Edit<string> & { readonly type: 'set' };
+  /** Undefined: the line is invalid. */
+  readonly edit?: SetEdit;
+  /** Only for `--rest`. */
+  readonly bytes: Uint8Array | undefined;
+  /** Why `--missing` has not imported it, and what to print after its position. */
+  left?: readonly [Reason, string];
 }
 
-type Source = AsyncIterable<KeyedRecord & { readonly table?: string }>;
+type ValidLine = Line & { readonly edit: SetEdit };
 
 export interface ImportFlags extends ClientFlags, Partial<RowFlags> {
   readonly keepUnknown?: true;
   readonly missing?: true;
+  readonly rest?: string;
   readonly triggers?: TriggerMode;
 }
 
-export interface ImportOptions {
+export interface ImportOptions extends MissingOptions {
   /** Of all lines. */
   readonly table?: string | undefined;
   /** Reads plain rows for that table. Default: the lines of an export. */
   readonly rows?: RowFlags | undefined;
-  readonly isMissingOnly?: boolean | undefined;
   readonly keepsUnknown?: boolean | undefined;
   /** Default `all`. */
   readonly triggers?: TriggerMode | undefined;
-  /** Runs before the first record of each table is sent. */
-  readonly onTable?: (name: string) => void;
+  /** Those of the app. */
+  readonly tables?: readonly TableSummary[];
 }
 
 const maxBatch = { lines: 500, length: 256 << 10 };
 const linesPerTurn = 50;
-const maxNamedDuplicates = 100;
 
-/** With `--missing`, these refusals leave out only their line. */
-const causesToGoOn = new Map([
-  ['duplicate', 'a unique index'],
-  [adminCodes.displaced, 'a trigger'],
-]);
+/** These refusals are about the whole import, so they also stop one with `--missing`. */
+const stoppingCodes: readonly string[] = [adminCodes.doubling, codes.full];
 
-/** What a node of 0.4, or its leader, answers to `skipsExisting`. */
-const oldRefusal = /^the request is invalid.*"skipsExisting"$|the record exists already$/;
+/** What a leader of 0.4 answers to `skipsExisting`. */
+const oldRefusal = 'the record exists already';
 
 /** Reads `[table] [file]`. */
 export async function importRecords(
@@ -77,34 +84,20 @@ export async function importRecords(
     throw new UsageError('--key needs one of rxraft tables: rxraft import TABLE FILE --key COLUMN');
   }
   const [table, file] = hasTable ? [first.replace(/\/$/, ''), second ?? '-'] : [undefined, first];
-  const { keepUnknown: keepsUnknown, missing: isMissingOnly, triggers } = flags;
-  const onTable = (name: string): void => {
-    const migration = tables.find((each) => each.name === name)?.lastMigration;
-    if (migration === undefined || rows !== undefined) return;
-    printNote(
-      `The table ${name} has passed the migration ${migration}, and import runs none. ` +
-        'Older records must come from rxraft rehearse --export.',
-    );
-  };
-  const options = { table, rows, keepsUnknown, isMissingOnly, triggers, onTable };
-  const job = new RecordImport(client, options);
-  const isInPlace = process.stderr.isTTY && !(file === '-' && process.stdin.isTTY);
-  try {
-    await withProgress(job.run(openInput(file)), () => `${job.summary} so far`, isInPlace);
-  } finally {
-    // The job reads ahead, and may still wait for its pipe.
-    if (file === '-') process.stdin.destroy();
-    for (const line of [...job.warnings, ...job.sender.report(tables)]) printNote(line);
-  }
-  process.stderr.write(`${job.summary}.\n`);
+  const { keepUnknown: keepsUnknown, missing: isMissingOnly, rest: restFile, triggers } = flags;
+  const options = { table, rows, keepsUnknown, isMissingOnly, restFile, triggers, tables };
+  await runImport(new RecordImport(client, options), file);
 }
 
-export class RecordImport {
+export class RecordImport implements ImportJob {
   readonly sender: ImportSender;
   private count = 0;
   private left = 0;
-  /** The missing records whose place or unique value another record has taken. */
-  private readonly duplicates = { count: 0, lines: '', causes: new Set<string>() };
+  /** The number of lines of presence, by their tables. */
+  private readonly presence = new Map<string, number>();
+  /** Those that the file has named so far. */
+  private readonly tables = new Map<string, TableSummary>();
+  private readonly rest: Rest;
   private batchLines = maxBatch.lines;
   private last: Line | undefined;
   private plainRows: PlainRows | undefined;
@@ -115,75 +108,84 @@ export class RecordImport {
     private readonly options: ImportOptions = {},
   ) {
     this.sender = new ImportSender(client, options.triggers ?? 'all');
+    this.rest = new Rest(options.restFile, () => this.plainRows?.preamble);
   }
 
   get summary(): string {
     const left = this.options.isMissingOnly ? leftCount(this.left) : '';
-    return `Imported ${recordCount(this.count)}${left}`;
+    return `Imported ${recordCount(this.count)}${left}${this.rest.summary}`;
   }
 
-  get warnings(): readonly string[] {
-    return this.plainRows?.warnings ?? [];
+  get notes(): readonly string[] {
+    const presence = Array.from(this.presence, ([table, count]) => {
+      const isCounted = this.options.triggers === 'none' && this.tables.get(table)?.triggers;
+      const advice = isCounted ? ' Correct the totals in which triggers have counted them.' : '';
+      return `Skipped ${recordCount(count)} of presence in ${table}.${advice}`;
+    });
+    const triggers = this.sender.report(this.options.tables ?? []);
+    return [...(this.plainRows?.warnings ?? []), ...triggers, ...presence, ...this.rest.notes];
   }
 
-  /** Rejects with an error that says which lines are imported. */
-  async run(input: AsyncIterable<Buffer>): Promise<void> {
-    try {
-      const batches = this.batchesOf(await this.sourceOf(input));
-      for (let batch = await batches.next(); !batch.done;) {
-        // Read the next batch while the node works. Its error counts only after this batch.
-        const next = batches.next();
-        next.catch(() => undefined);
-        await this.send(batch.value);
-        batch = await next;
+  run(input: AsyncIterable<Buffer>): Promise<void> {
+    return this.rest.run({
+      summary: () => this.summary,
+      lastLine: () => this.last && describeLine(this.last.lastLine, this.last.row),
+      work: () => this.sendAll(input),
+    });
+  }
+
+  private async sendAll(input: AsyncIterable<Buffer>): Promise<void> {
+    const batches = this.batchesOf(await this.sourceOf(input));
+    for (let batch = await batches.next(); !batch.done;) {
+      // Read the next batch while the node works. Its error counts only after this batch.
+      const next = batches.next();
+      next.catch(() => undefined);
+      try {
+        await this.send(batch.value.filter((line): line is ValidLine => line.edit !== undefined));
+      } finally {
+        for (const { line, row, left, bytes } of batch.value) {
+          if (left) this.rest.add(left[0], `${describeLine(line, row)}: ${left[1]}`, bytes);
+        }
       }
-    } catch (cause) {
-      const { last } = this;
-      const lines = last ? `, up to ${describeLine(last.lastLine, last.row)}` : '';
-      const text = errorMessage(cause);
-      const hint = oldRefusal.test(text) ? '. For --missing, upgrade all nodes' : '';
-      const message = `${text}${hint}\n${this.leftOut}${this.summary}${lines}`;
-      if (!(cause instanceof OutcomeUnknown)) throw new InputError(`${message}.`, { cause });
-      throw new OutcomeUnknown(`${message}, and maybe more. Import the file again.`, { cause });
+      batch = await next;
     }
-    if (this.leftOut !== '') throw new InputError(`${this.leftOut}${this.summary}.`);
   }
 
-  private get leftOut(): string {
-    const { count, lines, causes } = this.duplicates;
-    if (count === 0) return '';
-    const rest = count > maxNamedDuplicates ? '…\n' : '';
-    const cause = [...causes].join(' or ');
-    return `left out ${recordCount(count)}, because of ${cause}:\n${lines}${rest}`;
-  }
-
-  private async sourceOf(input: AsyncIterable<Buffer>): Promise<Source> {
+  private async sourceOf(input: AsyncIterable<Buffer>): Promise<AsyncIterable<FileRow>> {
     const { table, rows } = this.options;
     if (rows === undefined || table === undefined) return exportLines(input, table, this.position);
     const schema = await this.client.ask({ type: 'schema', table });
     this.plainRows = new PlainRows(schema, rows, this.position);
-    return recordsOf(this.plainRows.read(input));
+    return this.plainRows.read(input);
   }
 
-  private async send(batch: Line[]): Promise<void> {
-    while (batch.length > 0) {
-      const edits = batch.slice(0, 2 * this.batchLines).map(({ edit }) => edit);
-      const { count, skipped = [], error } = await this.sender.send(edits);
+  private async send(lines: ValidLine[]): Promise<void> {
+    while (lines.length > 0) {
+      const edits = lines.slice(0, 2 * this.batchLines).map(({ edit }) => edit);
+      const { count, skipped = [], different, error } = await this.sender.send(edits);
       this.pace(count === edits.length);
       this.count += count - skipped.length;
       this.left += skipped.length;
-      this.last = batch.splice(0, count).at(-1) ?? this.last;
-      if (error === undefined) continue;
-      const { line, row, edit } = batch[0] as Line;
-      const refusal = this.plainRows ? rowRefusalOf(error) : refusalOf(error);
-      const text = `${describeLine(line, row)}: ${pathOf(edit).slice(0, 200)}: ${refusal}`;
-      const cause = this.options.isMissingOnly && causesToGoOn.get(error.code);
-      if (!cause) throw new InputError(text);
-      this.duplicates.causes.add(cause);
-      this.duplicates.count += 1;
-      if (this.duplicates.count <= maxNamedDuplicates) this.duplicates.lines += `${text}\n`;
-      this.last = batch.shift();
+      for (const at of different ?? skipped) {
+        const line = lines[at] as ValidLine;
+        line.left = [different ? 'different' : 'uncompared', nameOf(line)];
+      }
+      this.last = lines.splice(0, count).at(-1) ?? this.last;
+      if (error !== undefined) this.onRefused(lines.shift() as ValidLine, error);
     }
+  }
+
+  /** Throws an InputError, unless the import goes on. */
+  private onRefused(line: ValidLine, error: ErrorFields): void {
+    const text = `${nameOf(line)}: ${this.plainRows ? rowRefusalOf(error) : refusalOf(error)}`;
+    const isOld = error.code === adminCodes.conflict && error.message === oldRefusal;
+    if (!this.options.isMissingOnly || stoppingCodes.includes(error.code) || isOld) {
+      throw new InputError(
+        `${describeLine(line.line, line.row)}: ${text}${isOld ? upgradeHint : ''}`,
+      );
+    }
+    line.left = ['refused', text];
+    this.last = line;
   }
 
   /** A leader ends a batch when its time is over, and the rest is sent and parsed again. */
@@ -193,24 +195,21 @@ export class RecordImport {
   }
 
   /** Before it throws for a line, it yields all earlier ones. */
-  private async *batchesOf(source: Source): AsyncGenerator<Line[], void> {
+  private async *batchesOf(source: AsyncIterable<FileRow>): AsyncGenerator<Line[], void> {
     const batch: Line[] = [];
-    const tables = new Set<string>();
     let length = 0;
     try {
-      for await (const { table = this.options.table ?? '', key, record } of source) {
-        if (!tables.has(table)) this.options.onTable?.(table);
-        tables.add(table);
-        const edit = this.editOf(table, key, record);
-        const size = table.length + key.length + edit.record.length;
+      for await (const row of source) {
+        const line = this.lineOf(row);
+        if (line === null) continue;
+        const size = sizeOf(line);
         if (batch.length >= this.batchLines || length + size > maxBatch.length) {
           yield batch.splice(0);
           length = 0;
         }
         // The request that is under way needs turns to send its body.
         if (batch.length % linesPerTurn === 0) await nextTurn();
-        const { line, lastLine, row } = this.position;
-        batch.push({ line, lastLine, row, edit });
+        batch.push(line);
         length += size;
       }
     } catch (cause) {
@@ -223,7 +222,38 @@ export class RecordImport {
     yield batch;
   }
 
-  private editOf(table: string, key: string, value: unknown): Line['edit'] {
+  /** Null: it is a record of presence, which no node would ever delete. */
+  private lineOf(given: FileRow): Line | null {
+    const { line, lastLine, row } = this.position;
+    const bytes = this.options.restFile === undefined ? undefined : given.bytes();
+    try {
+      const { table = this.options.table ?? '', key, record } = given.read();
+      if (!this.tables.has(table)) this.onTable(table);
+      if (!this.tables.get(table)?.hasPresence || !presenceKey.test(key)) {
+        return { line, lastLine, row, bytes, edit: this.editOf(table, key, record) };
+      }
+      this.presence.set(table, (this.presence.get(table) ?? 0) + 1);
+      return null;
+    } catch (cause) {
+      if (!this.options.isMissingOnly) throw cause;
+      const left = ['refused', stripControlChars(errorMessage(cause))] as const;
+      return { line, lastLine, row, bytes, left };
+    }
+  }
+
+  /** Runs before the first record of a table is sent. */
+  private onTable(name: string): void {
+    const table = this.options.tables?.find((each) => each.name === name);
+    if (table === undefined) return;
+    this.tables.set(name, table);
+    if (table.lastMigration === undefined || this.plainRows !== undefined) return;
+    printNote(
+      `The table ${name} has passed the migration ${table.lastMigration}, and import runs none. ` +
+        'Older records must come from rxraft rehearse --export.',
+    );
+  }
+
+  private editOf(table: string, key: string, value: unknown): SetEdit {
     const { keepsUnknown, isMissingOnly } = this.options;
     const record = JSON.stringify(toTagged(value));
     requireRoom(record, 'a record');
@@ -232,8 +262,13 @@ export class RecordImport {
   }
 }
 
-async function* recordsOf(rows: AsyncIterable<FileRow>): Source {
-  for await (const row of rows) yield row.read();
+function sizeOf({ edit, bytes }: Line): number {
+  const sent = edit ? edit.table.length + edit.key.length + edit.record.length : 0;
+  return Math.max(sent, bytes?.length ?? 0);
+}
+
+function nameOf({ edit }: ValidLine): string {
+  return pathOf(edit).slice(0, 200);
 }
 
 function rowRefusalOf(error: ErrorFields): string {

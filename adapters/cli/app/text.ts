@@ -1,5 +1,5 @@
 /** Records and refusals, as people type and read them. */
-import { adminCodes } from '../../app/admin/errors.js';
+import { adminCodes, keepUnknownHint } from '../../app/admin/errors.js';
 import type { Row } from '../../app/admin/reads.js';
 import {
   fromTagged,
@@ -67,7 +67,7 @@ export function recordOf(text: string, name: string): string {
 /** One line, with what to type instead. */
 export function refusalOf({ code, message }: Pick<ErrorFields, 'code' | 'message'>): string {
   const text = stripControlChars(message);
-  if (code === adminCodes.unknownField) return `${text}. --keep-unknown stores unknown fields`;
+  if (code === adminCodes.unknownField) return text + keepUnknownHint;
   if (code === codes.unauthenticated) return `${text}: give one as in --as '{"id":"ann"}'`;
   if (code === codes.invalid && /(expected|must be a) date/i.test(text)) {
     return `${text}. Write a date as ${tagExamples.$date}`;

@@ -5,10 +5,8 @@ import { maxValueBytes } from '../../store/index.js';
 import { readJson } from '../app/text.js';
 import { InputError } from '../input.js';
 import { readLines } from '../lines.js';
-import type { KeyedRecord } from './file-row.js';
+import type { FileRow, KeyedRecord } from './file-row.js';
 import type { Position } from './position.js';
-
-type Exported = KeyedRecord & { readonly table: string };
 
 const form =
   'write one object per line, with "table", "key" and "record". For plain rows, use ' +
@@ -22,19 +20,20 @@ const lineSchema = v.strictObject(
 /** Has room for the largest record with the longest key. */
 const maxLineBytes = maxValueBytes + (128 << 10);
 
-/** `table`: that of all lines. If it throws, the position is that of the invalid line. */
+/** `table`: that of all lines. The position is that of the line that was yielded last. */
 export async function* exportLines(
   input: AsyncIterable<Buffer>,
   table: string | undefined,
   position: Position,
-): AsyncGenerator<Exported> {
+): AsyncGenerator<FileRow> {
   for await (const line of readLines(input)) {
-    if (line !== '') yield exportedOf(line, table);
+    const read = (): KeyedRecord => exportedOf(line.text(), table);
+    if (!line.isBlank) yield { read, bytes: () => line.bytes() };
     position.lastLine = position.line += 1;
   }
 }
 
-function exportedOf(line: string, given: string | undefined): Exported {
+function exportedOf(line: string, given: string | undefined): KeyedRecord {
   const { success, output, issues } = v.safeParse(lineSchema, jsonOf(line));
   if (!success) {
     const field = v.getDotPath(issues[0])?.slice(0, 40);

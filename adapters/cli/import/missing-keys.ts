@@ -13,35 +13,54 @@ export interface Put {
   readonly ttlMs: number | undefined;
 }
 
-/** Puts the absent keys in one transaction, which checks that they still are. Counts them. */
-export async function putMissing(store: Store, puts: readonly Put[]): Promise<number> {
-  const firsts = new Map<string, Put>();
-  for (const each of puts) {
-    const key = toKey(jsonBytes.encode(each.put));
-    if (!firsts.has(key)) firsts.set(key, each);
+/** For each put whose key exists: whether the key has its value. */
+type Existing = Map<Put, boolean>;
+
+/** Puts the absent keys in one transaction, which checks that they still are. */
+export async function putMissing(store: Store, puts: readonly Put[]): Promise<Existing> {
+  const existing: Existing = new Map();
+  for (let operations = puts; operations.length > 0;) {
+    await compare(store, operations, existing);
+    const firsts = new Map<string, Put>();
+    const repeated = new Map<Put, Put>();
+    operations = operations.filter((each) => !existing.has(each));
+    for (const each of operations) {
+      const key = toKey(jsonBytes.encode(each.put));
+      const first = firsts.get(key);
+      if (first === undefined) firsts.set(key, each);
+      else repeated.set(each, first);
+    }
+    const absent = [...firsts.values()];
+    if (absent.length === 0) return existing;
+    const checks = absent.map(({ put }) => ({ key: put, absent: true as const }));
+    const result = await store.transaction({ checks, operations: absent });
+    if (result.outcome === 'done') {
+      for (const [each, first] of repeated) existing.set(each, isSame(each.value, first.value));
+      return existing;
+    }
+    // The key may be gone again at the next read. Leave it alone then, too, so that this ends.
+    existing.set(absent[result.failedCheck] as Put, false);
   }
-  let operations = [...firsts.values()];
-  for (;;) {
-    operations = await absentOf(store, operations);
-    if (operations.length === 0) return 0;
-    const checks = operations.map(({ put }) => ({ key: put, absent: true as const }));
-    const result = await store.transaction({ checks, operations });
-    if (result.outcome === 'done') return operations.length;
-    operations.splice(result.failedCheck, 1);
-  }
+  return existing;
 }
 
 /** Reads in halves if the stored values are too large for one transaction. */
-async function absentOf(store: Store, puts: readonly Put[]): Promise<Put[]> {
-  if (puts.length === 0) return [];
+async function compare(store: Store, puts: readonly Put[], existing: Existing): Promise<void> {
   try {
     const read = await store.transaction({ operations: puts.map(({ put }) => ({ get: put })) });
-    return puts.filter((_, at) => read.outcome !== 'done' || read.results[at] === undefined);
+    for (const [at, each] of puts.entries()) {
+      const entry = read.outcome === 'done' ? read.results[at] : undefined;
+      if (entry !== undefined) existing.set(each, isSame(each.value, entry.value));
+    }
   } catch (error) {
     const isLarge = error instanceof NotApplied && error.message.includes(`${limits.bytes} bytes`);
     if (!isLarge || puts.length === 1) throw error;
     const half = puts.length >> 1;
-    const first = await absentOf(store, puts.slice(0, half));
-    return [...first, ...(await absentOf(store, puts.slice(half)))];
+    await compare(store, puts.slice(0, half), existing);
+    await compare(store, puts.slice(half), existing);
   }
+}
+
+function isSame(a: JsonBytes, b: JsonBytes): boolean {
+  return a === b || Buffer.compare(jsonBytes.encode(a), jsonBytes.encode(b)) === 0;
 }

@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { table } from '../../../adapters/app/index.js';
-import { Import } from '../../../adapters/cli/import-command.js';
+import { Import } from '../../../adapters/cli/import/keys.js';
 import type { JsonStore } from '../../../adapters/cli/store.js';
 import { withStore } from '../../../adapters/cli/store.js';
 import { keyValueNode } from '../../../adapters/key-value/embedded.js';
