@@ -77,7 +77,8 @@ function duplicateOf(state: AppState, table: TableLayout, id: Key, record: unkno
   for (const index of table.indexes.filter((each) => state.indexes.duplicates.get(each))) {
     for (const entry of entriesOf(index, id, record)) {
       const same = collisionsOf(index, entry);
-      if (same === null || state.store.keys.count({ ...same, end: entry.key }) === 0) continue;
+      if (same === null || state.mapOf(same.start).count({ ...same, end: entry.key }) === 0)
+        continue;
       return `another record has this ${index.fields.join(' and ')}`;
     }
   }

@@ -30,7 +30,7 @@ it('goes on after a record whose unique value a later one has taken, and names b
   await load(lines('record', { n: 1 }, 'z'));
   const lost = lines('record', { n: 1 }, 'a') + lines('record', { n: 2 }, 'b');
   await expect(load(lost, { isMissingOnly })).rejects.toThrow(
-    /^left out 1 record.*\nline 1: rows\/a: .*rows\/z.*\nImported 1 record/,
+    /^left out 1 line:\nline 1: rows\/a: .*rows\/z.*\nImported 1 record/,
   );
   expect(await records()).toEqual({ b: { n: 2 }, z: { n: 1 } });
 });

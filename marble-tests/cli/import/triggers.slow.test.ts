@@ -76,7 +76,7 @@ it('names a line whose record a trigger of the import has made, and no other', a
   await load('users/bob=1');
   const file = 'users/ann=1 users/bob=1 users/cy=1 wallets/ann=701 wallets/bob=5 wallets/cy=0';
   expect(await load(`${file} orders/a=1`, missing)).toMatch(
-    /FAILS left out 1 record, because of a trigger:\nline 4: wallets\/ann: .*\nImported 3 records/,
+    /FAILS left out 1 line:\nline 4: wallets\/ann: .*\nImported 3 records/,
   );
   await load('wallets/ann=701');
   expect(await node.read((db) => db.wallets.values())).toEqual([701, 0, 0]);
