@@ -63,7 +63,7 @@ async function drain(shop: Shop, since: () => string[]): Promise<string[]> {
 }
 
 it('brings a table back, and lets the provider get only real work after the hold', async () => {
-  const [hold, history, tables, bringBack, resume, payOut] = blocksOf('I deleted a table');
+  const [hold, history, tables, bringBack, finish, resume, payOut] = blocksOf('I deleted a table');
   const shop = await Shop.open();
   await shop.takesOrders();
   shop.provider.stalls = /^refund/;
@@ -78,6 +78,9 @@ it('brings a table back, and lets the provider get only real work after the hold
   const before = await findMistake(shop, history, 'deleted');
   expect(await shop.sh(before(tables))).toMatch(/^addresses +\d\d/m);
   await shop.sh(before(bringBack));
+  await shop.sh(finish);
+  const rest = linesOf(readFileSync(`${shop.folder}/rest.jsonl`, 'utf8'));
+  expect(rest).toContainEqual({ table: 'customers', key: 'c8', record: { email: 'c8', cents: 8 } });
   await shop.start([leader]);
   await shop.takesOrders();
   expect(await shop.sh('rxraft status')).toMatch(/^refund +\d\d/m);

@@ -201,11 +201,15 @@ export class Admin {
         : this.callLeader<Edited>(importCall, { ...part, edits: sent }, lane));
       const { count, error } = edited;
       const skipped = new Set(edited.skipped);
+      const refusals = new Map(edited.refused);
       for (const [at, edit] of sent.slice(0, count).entries()) {
-        record([edit], skipped.has(at) ? 'skipped' : 'done');
+        const refusal = refusals.get(at);
+        if (refusal) record([edit], outcomeOf(errorOf(refusal)));
+        else record([edit], skipped.has(at) ? 'skipped' : 'done');
       }
       if (error) record(sent.slice(count, count + 1), outcomeOf(errorOf(error)));
-      return { ...edited, error: error && this.withRival(error) };
+      const refused = edited.refused?.map(([at, each]) => [at, this.withRival(each)] as const);
+      return { ...edited, refused, error: error && this.withRival(error) };
     } catch (cause) {
       const error = withOldLeader(cause);
       record(sent, outcomeOf(error));

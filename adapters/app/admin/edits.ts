@@ -59,12 +59,14 @@ export type Edit<Record> = EditOptions & {
   );
 
 export interface Edited {
-  /** The first edits are applied, this many. Without an error, send the others again. */
+  /** The first edits are done, this many. Without an error, send the others again. */
   readonly count: number;
   /** The positions of those among them that have left an existing record alone. */
   readonly skipped?: readonly number[] | undefined;
   /** The positions of the skipped edits that differ from their records. 0.5 does not send it. */
   readonly different?: readonly number[] | undefined;
+  /** Only for an import with `skipsExisting`: the edits among them that were refused. */
+  readonly refused?: readonly Refusal[] | undefined;
   /** Only for an import: what triggers have done in these edits. */
   readonly effects?: readonly TriggerEffect[] | undefined;
   /** Only for an import: send it with the next part. */
@@ -73,8 +75,17 @@ export interface Edited {
   readonly error?: ErrorFields | undefined;
 }
 
+type Refusal = readonly [position: number, error: ErrorFields];
+
+/** These refusals are about a whole import, so they also stop one with `--missing`. */
+export const stoppingCodes: readonly string[] = [adminCodes.doubling, codes.full];
+
+/** With one more refusal, the result still fits into the outcome of a call. */
+const maxRefusalsLength = 16 << 10;
+const maxTextLength = 1000;
+
 export function runEdits(
-  { app, report }: Runtime,
+  runtime: Runtime,
   draft: Draft,
   edits: readonly Edit<Uint8Array>[],
   clock: SchedulerLike,
@@ -84,6 +95,8 @@ export function runEdits(
   let count = 0;
   let skipped: number[] | undefined;
   const different: number[] = [];
+  let refused: Refusal[] | undefined;
+  let refusalsLength = 0;
   let readBytes = 0;
   let written = 0;
   const keys = new Set<string>();
@@ -92,6 +105,7 @@ export function runEdits(
     count,
     skipped,
     different: skipped && different,
+    refused,
     effects: imported?.effects,
     progress: imported?.progress,
     error,
@@ -99,27 +113,28 @@ export function runEdits(
   for (const edit of edits) {
     const key = keyOfText(`${edit.table}/${edit.key}`);
     // A second edit of a record needs a revision of its own.
-    if (readBytes > stepBytes || keys.has(key)) break;
+    if (readBytes > stepBytes || refusalsLength > maxRefusalsLength || keys.has(key)) break;
     keys.add(key);
     readBytes += draft.peek(key)?.length ?? 0;
     const { length } = draft.writes;
     try {
-      const run = (): Outcome => draft.run('an edit', Infinity, () => runEdit(app, draft, edit));
+      const run = (): Outcome =>
+        draft.run('an edit', Infinity, () => runEdit(runtime.app, draft, edit));
       const outcome = imported ? imported.run(edit, run) : run();
       if (outcome !== 'done') (skipped ??= []).push(count);
       if (outcome === 'different') different.push(count);
-    } catch (error) {
-      const trigger = triggerOf(error);
-      if (trigger !== undefined && !isUnavailable(error)) {
-        // The watchdog may stop this job, so `onError` runs after it.
-        if (isFault(error)) clock.schedule(() => report(error, 'an edit'));
-        return edited(triggerError(trigger, error));
+    } catch (cause) {
+      if (isUnavailable(cause)) {
+        // The edit needs a new index. As the first of a call, it waits like a command.
+        if (count === 0) throw cause;
+        break;
       }
-      if (!(error instanceof AppError)) throw error;
-      if (error.code !== codes.unavailable) return edited(error.toJSON());
-      // The edit needs a new index. As the first of a call, it waits like a command.
-      if (count === 0) throw error;
-      break;
+      const error = refusalOf(runtime, clock, cause);
+      if (!imported || !edit.skipsExisting || stoppingCodes.includes(error.code))
+        return edited(error);
+      const short = shortened(error);
+      (refused ??= []).push([count, short]);
+      refusalsLength += JSON.stringify(short).length;
     }
     count += 1;
     // Triggers and the cascades of a login write other records, too.
@@ -127,6 +142,24 @@ export function runEdits(
     if (written >= maxEdits.count || draft.loggedBytes > maxEdits.bytes || slice.isOver) break;
   }
   return edited();
+}
+
+/** Throws an error that is no refusal. */
+function refusalOf({ report }: Runtime, clock: SchedulerLike, error: unknown): ErrorFields {
+  const trigger = triggerOf(error);
+  if (trigger === undefined) {
+    if (error instanceof AppError) return error.toJSON();
+    throw error;
+  }
+  // The watchdog may stop this job, so `onError` runs after it.
+  if (isFault(error)) clock.schedule(() => report(error, 'an edit'));
+  return triggerError(trigger, error);
+}
+
+/** A message may quote a long field, and `data` may name a long key. */
+function shortened({ code, outcome, message, data }: ErrorFields): ErrorFields {
+  const isShort = typeof data === 'string' && data.length <= maxTextLength;
+  return { code, outcome, message: message.slice(0, maxTextLength), ...(isShort && { data }) };
 }
 
 /** The text of an exception may have data that this operator must not read. */

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Edit } from '../../app/admin/edits.js';
+import { stoppingCodes } from '../../app/admin/edits.js';
 import { adminCodes } from '../../app/admin/errors.js';
 import type { TableSummary } from '../../app/admin/reads.js';
 import { requireRoom, toTagged } from '../../app/admin/record-text.js';
@@ -63,9 +64,6 @@ export interface ImportOptions extends MissingOptions {
 
 const maxBatch = { lines: 500, length: 256 << 10 };
 const linesPerTurn = 50;
-
-/** These refusals are about the whole import, so they also stop one with `--missing`. */
-const stoppingCodes: readonly string[] = [adminCodes.doubling, codes.full];
 
 /** What a leader of 0.4 answers to `skipsExisting`. */
 const oldRefusal = 'the record exists already';
@@ -162,14 +160,15 @@ export class RecordImport implements ImportJob {
   private async send(lines: ValidLine[]): Promise<void> {
     while (lines.length > 0) {
       const edits = lines.slice(0, 2 * this.batchLines).map(({ edit }) => edit);
-      const { count, skipped = [], different, error } = await this.sender.send(edits);
+      const { count, skipped = [], different, refused = [], error } = await this.sender.send(edits);
       this.pace(count === edits.length);
-      this.count += count - skipped.length;
+      this.count += count - skipped.length - refused.length;
       this.left += skipped.length;
       for (const at of different ?? skipped) {
         const line = lines[at] as ValidLine;
         line.left = [different ? 'different' : 'uncompared', nameOf(line)];
       }
+      for (const [at, refusal] of refused) this.onRefused(lines[at] as ValidLine, refusal);
       this.last = lines.splice(0, count).at(-1) ?? this.last;
       if (error !== undefined) this.onRefused(lines.shift() as ValidLine, error);
     }

@@ -61,7 +61,8 @@ async function printed(job: ImportJob, input: string | Buffer | Readable): Promi
 
 async function start(program: typeof shop = shop, folder = newFolder()) {
   const [listen = ''] = await freeAddresses(1);
-  const node = startApp(program, { listen, folder, onWarning: vi.fn(), onError: vi.fn() });
+  const audit = join(newFolder(), 'audit');
+  const node = startApp(program, { listen, folder, audit, onWarning: vi.fn(), onError: vi.fn() });
   onTestFinished(node.stop);
   await node.started;
   const client = new AdminClient({ nodes: [listen], timeout: 30 });
@@ -70,6 +71,7 @@ async function start(program: typeof shop = shop, folder = newFolder()) {
   return {
     node,
     client,
+    audit,
     restFile,
     rest: () => readFileSync(restFile, 'latin1'),
     load: (input: string | Buffer | Readable, options: ImportOptions = {}) =>
@@ -96,17 +98,18 @@ it('goes on after each kind of refused line, and saves those lines in their orde
     [line('wallets/date', { $date: 'soon' }), 'the $date is invalid'],
     [line('customers/c', { email: 'c@c.org', tags: ['x'.repeat(1 << 20)] }), 'at most'],
     [line('$timers/a', 1), 'timer'],
+    [line('customers/d', { email: 'd@d.org', ['x'.repeat(70_000)]: 1 }), 'would drop'],
   ] as const;
   const file = bad.map(([text], at) => text + line(`wallets/${at}`, at)).join('');
   const [wrote, title, ...said] = (await load(Buffer.from(file, 'latin1'), { restFile })).split(
     '\n',
   );
-  expect([wrote, title]).toEqual([`Wrote 11 lines to ${restFile}.`, 'FAILS left out 11 lines:']);
-  expect(said.pop()).toBe('Imported 11 records, and left 0 that existed; 11 lines refused.');
+  expect([wrote, title]).toEqual([`Wrote 12 lines to ${restFile}.`, 'FAILS left out 12 lines:']);
+  expect(said.pop()).toBe('Imported 12 records, and left 0 that existed; 12 lines refused.');
   expect(said.map((each) => Number(/^line (\d+): /.exec(each)?.[1]))).toEqual(
     bad.map((_, at) => 2 * at + 1),
   );
-  expect(said).toEqual(bad.map(([, cause]) => expect.stringContaining(cause)));
+  expect(said).toEqual(bad.map(([, cause]) => expect.stringContaining(cause) as string));
   expect(await node.read((db) => db.wallets.count())).toBe(bad.length);
   expect(rest()).toBe(bad.map(([text]) => text).join(''));
 });
@@ -157,6 +160,19 @@ it('names 100 lines of each kind, and saves all', async () => {
   expect(rest()).toBe(file);
 });
 
+it('sends refused lines in batches, and audits each as refused', async () => {
+  const { node, load, client, audit } = await start();
+  const ask = vi.spyOn(client, 'ask');
+  const long = { email: 'a@a.org', ['x'.repeat(300)]: 1 };
+  const file = Array.from({ length: 1000 }, (_, at) => line(`customers/${at}`, long)).join('');
+  expect(await load(file)).toContain('Imported 0 records, and left 0 that existed; 1,000 lines');
+  expect(ask.mock.calls.length).toBeLessThan(1000);
+  await node.stop();
+  expect(readFileSync(audit, 'utf8').match(/"outcome":"[\w-]+"/g)).toEqual(
+    Array(1000).fill('"outcome":"unknown-field"'),
+  );
+});
+
 it('keeps the earlier file if the import stops', async () => {
   const { load, restFile, rest } = await start();
   writeFileSync(restFile, 'earlier');
@@ -178,7 +194,7 @@ it('imports nothing if it cannot create the file', async () => {
 it('stops when the store is full', async () => {
   const { load, client } = await start();
   const error = { code: 'rxraft/full', message: 'full', outcome: 'notApplied' };
-  vi.spyOn(client, 'ask').mockResolvedValue({ count: 0, error } as never);
+  vi.spyOn(client, 'ask').mockResolvedValue({ count: 0, error });
   expect(await load(line('wallets/a', 1) + line('wallets/b', 1))).toMatch(
     /^FAILS line 1: wallets\/a: full\nImported 0/,
   );
@@ -188,9 +204,10 @@ it('saves all existing lines if the leader does not compare them', async () => {
   const { load, client, restFile, rest } = await start();
   await load(line('wallets/a', 1));
   const ask = client.ask.bind(client);
-  vi.spyOn(client, 'ask').mockImplementation(
-    async (request) => ({ ...((await ask(request)) as object), different: undefined }) as never,
-  );
+  vi.spyOn(client, 'ask').mockImplementation(async (request) => ({
+    ...((await ask(request)) as object),
+    different: undefined,
+  }));
   const said = await load(line('wallets/a', 2) + line('wallets/b', 2), { restFile });
   expect(said).toMatch(/^Warning: an older rxraft has not compared 1 line /);
   expect(rest()).toBe(line('wallets/a', 2));
@@ -244,7 +261,7 @@ it('exports with a warning exactly those records that an import refuses', async 
   const said = await (await start()).load(rows.map(lineOf).join(''));
   const refused = Array.from(said.matchAll(/^line \d+: customers\/(.*)/gm), ([, text]) => text);
   expect(named).toHaveLength(3);
-  expect(refused).toEqual(named.map((each) => expect.stringContaining(each)));
+  expect(refused).toEqual(named.map((each) => expect.stringContaining(each) as string));
 });
 
 it('does the same for the keys of a store', async () => {
