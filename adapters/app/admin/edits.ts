@@ -82,7 +82,6 @@ export const stoppingCodes: readonly string[] = [adminCodes.doubling, codes.full
 
 /** With one more refusal, the result still fits into the outcome of a call. */
 const maxRefusalsLength = 16 << 10;
-const maxTextLength = 1000;
 
 export function runEdits(
   runtime: Runtime,
@@ -132,9 +131,8 @@ export function runEdits(
       const error = refusalOf(runtime, clock, cause);
       if (!imported || !edit.skipsExisting || stoppingCodes.includes(error.code))
         return edited(error);
-      const short = shortened(error);
-      (refused ??= []).push([count, short]);
-      refusalsLength += JSON.stringify(short).length;
+      (refused ??= []).push([count, error]);
+      refusalsLength += JSON.stringify(error).length;
     }
     count += 1;
     // Triggers and the cascades of a login write other records, too.
@@ -154,12 +152,6 @@ function refusalOf({ report }: Runtime, clock: SchedulerLike, error: unknown): E
   // The watchdog may stop this job, so `onError` runs after it.
   if (isFault(error)) clock.schedule(() => report(error, 'an edit'));
   return triggerError(trigger, error);
-}
-
-/** A message may quote a long field, and `data` may name a long key. */
-function shortened({ code, outcome, message, data }: ErrorFields): ErrorFields {
-  const isShort = typeof data === 'string' && data.length <= maxTextLength;
-  return { code, outcome, message: message.slice(0, maxTextLength), ...(isShort && { data }) };
 }
 
 /** The text of an exception may have data that this operator must not read. */

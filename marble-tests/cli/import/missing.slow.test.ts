@@ -68,3 +68,17 @@ it('leaves the keys of a store, also large ones, and one that is written meanwhi
   const values = await Promise.all(Array.from('abcdef', (key) => node.get(key)));
   expect(values.map((value) => value?.[0]).join('')).toBe('1xxxy1');
 });
+
+it('leaves a key that exists at each write, and is gone at each read', async () => {
+  const transaction = vi.fn(({ checks }: { checks?: unknown[] }) =>
+    Promise.resolve(
+      checks?.length === 2
+        ? { outcome: 'failed', failedCheck: 0 }
+        : { outcome: 'done', results: [] },
+    ),
+  );
+  const job = new Import({ transaction: transaction as never }, { isMissingOnly });
+  await job.run(Readable.from([Buffer.from(lines('value', '1', 'ab'))]));
+  expect(job.summary).toBe('Imported 1 key, and left 1 that existed');
+  expect(transaction).toHaveBeenCalledTimes(4);
+});

@@ -163,7 +163,7 @@ it('names 100 lines of each kind, and saves all', async () => {
 it('sends refused lines in batches, and audits each as refused', async () => {
   const { node, load, client, audit } = await start();
   const ask = vi.spyOn(client, 'ask');
-  const long = { email: 'a@a.org', ['x'.repeat(300)]: 1 };
+  const long = { email: 'a@a.org', ['x'.repeat(900)]: 1 };
   const file = Array.from({ length: 1000 }, (_, at) => line(`customers/${at}`, long)).join('');
   expect(await load(file)).toContain('Imported 0 records, and left 0 that existed; 1,000 lines');
   expect(ask.mock.calls.length).toBeLessThan(1000);
@@ -261,6 +261,9 @@ it('exports with a warning exactly those records that an import refuses', async 
   const said = await (await start()).load(rows.map(lineOf).join(''));
   const refused = Array.from(said.matchAll(/^line \d+: customers\/(.*)/gm), ([, text]) => text);
   expect(named).toHaveLength(3);
+  expect(await stricter.load(rows.map(lineOf).join(''))).toBe(
+    'Imported 0 records, and left 4 that existed',
+  );
   expect(refused).toEqual(named.map((each) => expect.stringContaining(each) as string));
 });
 
