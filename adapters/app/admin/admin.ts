@@ -70,7 +70,8 @@ export class Admin {
       this.ranges('schema', `${table}/`);
       const layout = state.tables.get(table);
       if (layout === undefined) throw noSuchTable(state, table);
-      return jsonSchemaOf(layout.schema);
+      const tableDefaults = layout.defaults.map(([field]) => field);
+      return { ...jsonSchemaOf(layout.schema), tableDefaults };
     });
   }
 

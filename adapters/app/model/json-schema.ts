@@ -16,6 +16,8 @@ export interface JsonSchema {
   readonly oneOf?: readonly JsonSchema[];
   readonly allOf?: readonly JsonSchema[];
   readonly $ref?: string;
+  /** Only at the root: the fields that have a value in the table's option `defaults`. */
+  readonly tableDefaults?: readonly string[];
 }
 
 /** The documented properties of valibot's schemas. Each type has some of them. */
@@ -79,6 +81,7 @@ function ofValibot(schema: Valibot, depth: number): JsonSchema {
       required: fields.flatMap(([name, part]) =>
         /^(exact_)?optional$/.test(part.type) ? [] : name,
       ),
+      ...(type === 'loose_object' && { additionalProperties: {} }),
     };
   }
   switch (type) {

@@ -1,5 +1,5 @@
 /** Reads the rows of a CSV file that begins with the names of its columns. */
-import type { Options } from 'csv-parse';
+import type { CsvError, Options } from 'csv-parse';
 import { Parser } from 'csv-parse';
 import { parse } from 'csv-parse/sync';
 import { maxJsonBytes } from '../../key-value/json-text.js';
@@ -8,20 +8,31 @@ import { utf8Text } from './encoding.js';
 import type { Position } from './position.js';
 import { quoted, refuse } from './scalars.js';
 
-/** Null stands for SQL's NULL. */
-type Cell = string | null;
+/** Null is the text of `--null`, and undefined an empty cell. Both have no quotes. */
+export type Cell = string | null | undefined;
 
 export interface Dialect {
   readonly delimiter: string;
+  /** The header has a space after each delimiter. Such a space is no part of a cell. */
+  readonly isSpaced: boolean;
   /** The name of a column that the header must have. */
   readonly key: string;
-  /** The text that stands for NULL, beside the empty one. */
+  /** The text that stands for NULL. */
   readonly nullText: string | undefined;
+}
+
+export interface Cells {
+  readonly named: readonly (readonly [name: string, cell: Cell])[];
+  /**
+   * The columns whose cells begin with a space that may belong to the delimiter: one more than the
+   * header has, or one after each delimiter of the row.
+   */
+  readonly indented: readonly string[];
 }
 
 export interface CsvRow {
   /** Throws if the row is invalid. */
-  readonly cells: () => [name: string, cell: Cell][];
+  readonly cells: () => Cells;
   /** With a line break at its end. */
   readonly bytes: () => Uint8Array;
   /** The line with the names of the columns. */
@@ -34,25 +45,40 @@ interface RawRow {
   readonly raw: string;
 }
 
-const common: Options = { record_delimiter: ['\r\n', '\n', '\r'], relax_column_count: true };
+/** The parser takes the rest of a longer row as one cell, so that it can't fill the heap. */
+const maxCells = 1 << 16;
+
+const common: Options = {
+  record_delimiter: ['\r\n', '\n', '\r'],
+  relax_column_count: true,
+  ignore_last_delimiters: maxCells + 1,
+};
 const lastBreak = /(\r\n?|\n)$/;
-const quoteRule = 'put the whole cell in quotes, and double each quote within it';
+const quoteRule =
+  'put the whole cell in quotes, with no space around them, and double each quote within it';
+const tooManyCells = `it has over ${maxCells} cells: look for a missing line break`;
 
 /** Excel reads the delimiter from such a first line. */
 const sepLine = /^sep=[,;\t|][\r\n]/;
 
 /** Chooses the delimiter with which the header has the key's column. */
-export function delimiterOf(head: string, key: string): string {
+export function dialectOf(head: string, key: string, nullText: string | undefined): Dialect {
   const text = head.replace(sepLine, '');
-  const hasKey = (delimiter: string): boolean => {
+  const headerOf = (delimiter: string[]): string[] => {
     try {
       const options = { ...common, delimiter, to: 1, skip_records_with_empty_values: true };
-      return (parse(text, options)[0] ?? []).some((name) => name.trim() === key);
+      return (parse(text, options)[0] ?? []).filter((name) => name !== '');
     } catch {
-      return false;
+      return [];
     }
   };
-  return [',', ';', '\t', '|'].find(hasKey) ?? /[,;\t|]/.exec(head)?.[0] ?? ',';
+  for (const delimiter of [',', ';', '\t', '|']) {
+    const names = headerOf([`${delimiter} `, delimiter]);
+    if (!names.some((name) => name.trim() === key)) continue;
+    const isSpaced = names.length > 1 && headerOf([`${delimiter} `]).length === names.length;
+    return { delimiter, isSpaced, key, nullText };
+  }
+  return { delimiter: /[,;\t|]/.exec(head)?.[0] ?? ',', isSpaced: false, key, nullText };
 }
 
 /** The input is UTF-8. Skips empty rows, and empty columns that have no name. */
@@ -62,9 +88,9 @@ export async function* csvRows(
   position: Position,
 ): AsyncGenerator<CsvRow> {
   let rowOf: ((row: RawRow) => CsvRow) | undefined;
-  for await (const rows of rawRows(input, dialect.delimiter)) {
+  for await (const rows of rawRows(input, dialect)) {
     for (const row of rows) {
-      const breaks = row.raw.replace(lastBreak, '').match(/\r\n?|\n/g)?.length ?? 0;
+      const breaks = countOf(/\r\n?|\n/g, row.raw.replace(lastBreak, ''));
       position.lastLine = position.line + breaks;
       const isEmpty = row.record.every((cell) => /^[ \t]*$/.test(cell));
       if (!isEmpty && !(position.line === 1 && sepLine.test(row.raw))) {
@@ -79,25 +105,38 @@ export async function* csvRows(
 /** Reads the header, and returns the reader of the rows below it. */
 function readerOf(first: RawRow, dialect: Dialect): (row: RawRow) => CsvRow {
   const names = namesOf(first, dialect);
-  const header = lineOf(first);
+  const header = lineOf(first, dialect);
   return (row) => ({
-    cells: () => namedCells(names, cellsOf(row, names, dialect)),
-    bytes: () => lineOf(row),
+    cells: () => cellsOf(row, names, dialect),
+    bytes: () => lineOf(row, dialect),
     header,
   });
 }
 
-function lineOf({ raw }: RawRow): Uint8Array {
-  return Buffer.from(`${raw.replace(lastBreak, '')}\n`, 'latin1');
+/** The parser's raw text lacks the space of a delimiter, so this puts it back. */
+function lineOf({ raw }: RawRow, { delimiter, isSpaced }: Dialect): Uint8Array {
+  const line = Buffer.from(`${raw.replace(lastBreak, '')}\n`, 'latin1');
+  if (!isSpaced) return line;
+  const spaced = Buffer.alloc(2 * line.length, ' ');
+  let [length, isInQuotes] = [0, false];
+  for (const byte of line) {
+    if (byte === '"'.charCodeAt(0)) isInQuotes = !isInQuotes;
+    spaced[length] = byte;
+    length += !isInQuotes && byte === delimiter.charCodeAt(0) ? 2 : 1;
+  }
+  return spaced.subarray(0, length);
 }
 
 /** Yields all rows before an invalid one, which the parser's own iterator would drop. */
-async function* rawRows(input: AsyncIterable<Buffer>, delimiter: string): AsyncGenerator<RawRow[]> {
+async function* rawRows(
+  input: AsyncIterable<Buffer>,
+  { delimiter, isSpaced }: Dialect,
+): AsyncGenerator<RawRow[]> {
   const rows: RawRow[] = [];
   const keep = (row: unknown): undefined => void rows.push(row as RawRow);
   const parser = new Parser({
     ...common,
-    delimiter,
+    delimiter: isSpaced ? [`${delimiter} `, delimiter] : delimiter,
     encoding: 'latin1',
     raw: true,
     on_record: keep,
@@ -119,10 +158,13 @@ async function* rawRows(input: AsyncIterable<Buffer>, delimiter: string): AsyncG
   }
   cause ??= await new Promise((resolve) => parser.end((error?: Error) => resolve(error)));
   yield rows;
-  if (cause) throw new InputError(`a quote is misplaced or not closed: ${quoteRule}`, { cause });
+  if (!cause) return;
+  if ((cause as CsvError).index === maxCells) throw new InputError(tooManyCells, { cause });
+  throw new InputError(`a quote is misplaced or not closed: ${quoteRule}`, { cause });
 }
 
 function namesOf({ record }: RawRow, { key }: Dialect): string[] {
+  if (record.length > maxCells) throw new InputError(tooManyCells);
   const names = record.map((name) => decoded(name).trim());
   if (!names.includes(key)) {
     const found = names.slice(0, 20).map(quoted).join(', ');
@@ -137,23 +179,31 @@ function namesOf({ record }: RawRow, { key }: Dialect): string[] {
 }
 
 /** Finds the quotes in the raw text: the parser's `cast` tells them, too, but is much slower. */
-function cellsOf({ record, raw }: RawRow, names: readonly string[], { nullText }: Dialect): Cell[] {
+function cellsOf({ record, raw }: RawRow, names: readonly string[], dialect: Dialect): Cells {
+  if (record.length > maxCells) throw new InputError(tooManyCells);
   if (record.length !== names.length) {
     const counts = `the header has ${names.length} cells, and this row ${record.length}`;
     throw new InputError(`${counts}: correct it, and put cells with a delimiter in quotes`);
   }
+  const { nullText, isSpaced } = dialect;
+  const indented: string[] = [];
   let start = 0;
-  return record.map((bytes, at) => {
+  const cells = record.map((bytes, at) => {
     const isQuoted = raw[start] === '"';
-    start += bytes.length + (isQuoted ? bytes.split('"').length + 2 : 1);
+    start += bytes.length + (isQuoted ? countOf(/"/g, bytes) + 3 : 1);
     const cell = decoded(bytes);
     if (isQuoted) return cell;
+    if (at > 0 && cell.startsWith(' ')) indented.push(names[at] ?? '');
     if (nullText === undefined && (cell === 'NULL' || cell === '\\N')) {
       const remedy = `give --null '${cell}' if it means no value, or --null '' if it is a text`;
       throw new InputError(`${quoted(names[at] ?? '')}: ${cell} is ambiguous: ${remedy}`);
     }
-    return cell === '' || cell === nullText ? null : cell;
+    return cell === '' ? undefined : cell === nullText ? null : cell;
   });
+  // An editor may have removed the space at the end of the line.
+  const spaces = indented.length + (cells.at(-1) === undefined ? 1 : 0);
+  const isIndented = isSpaced || spaces === cells.length - 1;
+  return { named: namedCells(names, cells), indented: isIndented ? indented : [] };
 }
 
 function namedCells(names: readonly string[], cells: readonly Cell[]): [string, Cell][] {
@@ -162,10 +212,17 @@ function namedCells(names: readonly string[], cells: readonly Cell[]): [string, 
   }
   const named: [string, Cell][] = [];
   names.forEach((name, at) => {
-    if (name !== '') named.push([name, cells[at] ?? null]);
+    if (name !== '') named.push([name, cells[at]]);
     else if (cells[at]) throw new InputError(`column ${at + 1} has no name: add one to the header`);
   });
   return named;
+}
+
+/** Keeps no list of the matches, of which a long cell may have millions. */
+function countOf(globalPattern: RegExp, text: string): number {
+  let count = 0;
+  while (globalPattern.test(text)) count += 1;
+  return count;
 }
 
 function decoded(bytes: string): string {

@@ -6,19 +6,21 @@ import { maxValueBytes } from '../../store/index.js';
 import { InputError } from '../input.js';
 import { utf8Text } from './encoding.js';
 import type { Position } from './position.js';
+import type { RecordRoom } from './record-room.js';
 import { refuse } from './scalars.js';
 
 const [quote, backslash, colon, open, close, cr, lf] = Buffer.from('"\\:{}\r\n');
 const form = 'write one object for each row, on lines of their own or in one array';
-const tokens = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.e+-]*|[{}:]/gi;
+const tokens = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.e+-]*/gi;
+const marks = new Set('[]{},:');
 const mayBeInexact = /(?:^|[:,[])\s*-?(?:\d{16}|\d+[.e][\d.e+-]*\s*(?:[,}\]]|$))/i;
 
-/** A row shrinks when it loses Mongo's tags and ignored columns. */
+/** A row shrinks when it loses Mongo's tags. */
 const maxRowBytes = 4 * maxValueBytes;
 
 export interface JsonRow {
-  /** Throws if the row is invalid. */
-  readonly fields: () => Fields;
+  /** Throws if the row is invalid. The `unread` fields may come as null. */
+  readonly fields: (room: RecordRoom, unread: ReadonlySet<string>) => Fields;
   /** With a line break at its end. */
   readonly bytes: () => Uint8Array;
 }
@@ -36,15 +38,45 @@ export async function* jsonRows(
 }
 
 /** A number that `JSON.parse` might change, such as a long id or 1.50, becomes a Mongo decimal. */
-export function parseExactly(text: string): unknown {
+export function parseExactly(text: string, room: RecordRoom): unknown {
   requireRoom(text, 'a row', maxRowBytes);
-  const json: unknown = JSON.parse(text);
-  if (!mayBeInexact.test(text)) return json;
+  // Each value and each name follows one of these marks, and needs a byte.
+  forEachMark(text, (mark, at) => {
+    if (mark !== ']' && mark !== '}' && text[at + 1] !== ']' && text[at + 1] !== '}') room.take(1);
+  });
+  if (!mayBeInexact.test(text)) return JSON.parse(text);
+  // An error must quote the text of the file.
+  JSON.parse(text);
   const exact = text.replace(tokens, (token) => {
     const isSafe = !/^[-\d]/.test(token) || (token.length < 16 && `${Number(token)}` === token);
     return isSafe ? token : `{"$numberDecimal":"${token}"}`;
   });
-  return exact === text ? json : JSON.parse(exact);
+  return JSON.parse(exact);
+}
+
+/** Visits the brackets, braces, commas and colons outside of strings. */
+function forEachMark(text: string, visit: (mark: string, at: number) => void): void {
+  let isInString = false;
+  for (let at = 0; at < text.length; at += 1) {
+    const character = text[at] as string;
+    if (character === '"') isInString = !isInString;
+    else if (isInString) at += character === '\\' ? 1 : 0;
+    else if (marks.has(character)) visit(character, at);
+  }
+}
+
+/** Visits the fields of a row, each with the place of its value. */
+function forEachField(text: string, visit: (name: string, from: number, to: number) => void): void {
+  let [depth, nameAt, valueAt] = [0, 1, 0];
+  forEachMark(text, (mark, at) => {
+    if (depth === 1 && mark === ':') valueAt = at + 1;
+    if (depth === 1 && (mark === ',' || mark === '}') && valueAt > nameAt) {
+      visit(JSON.parse(text.slice(nameAt, valueAt - 1)) as string, valueAt, at);
+      nameAt = at + 1;
+    }
+    if (mark === '{' || mark === '[') depth += 1;
+    if (mark === '}' || mark === ']') depth -= 1;
+  });
 }
 
 /** Finds the end of each object by its braces. `JSON.parse` checks what is between them. */
@@ -115,30 +147,31 @@ class Splitter {
     const bytes = pieces.length === 1 ? last : Buffer.concat(pieces);
     const { fieldCount } = this;
     return {
-      fields: () => fieldsOf(utf8Text(bytes), fieldCount),
+      fields: (room, unread) => fieldsOf(without(unread, utf8Text(bytes)), fieldCount, room),
       bytes: () => Buffer.concat([bytes, Buffer.from('\n')]),
     };
   }
 }
 
-function fieldsOf(text: string, fieldCount: number): Fields {
-  const row = parseExactly(text) as Fields;
+function fieldsOf(text: string, fieldCount: number, room: RecordRoom): Fields {
+  const row = parseExactly(text, room) as Fields;
   if (Object.keys(row).length === fieldCount) return row;
-  return refuse(repeatedName(text), 'is the name of two fields: rename one');
+  // `row_to_json` repeats names after a join, and `JSON.parse` keeps only the last value.
+  const names = new Set<string>();
+  forEachField(text, (name) => {
+    if (names.has(name)) refuse(name, 'is the name of two fields: rename one');
+    names.add(name);
+  });
+  return row;
 }
 
-/** `row_to_json` repeats names after a join, and `JSON.parse` keeps only the last value. */
-function repeatedName(text: string): string {
-  const names = new Set<string>();
-  let [depth, previous] = [0, ''];
-  for (const [token] of text.matchAll(tokens)) {
-    if (token === '{' || token === '}') depth += token === '{' ? 1 : -1;
-    if (token === ':' && depth === 1) {
-      const name = JSON.parse(previous) as string;
-      if (names.has(name)) return name;
-      names.add(name);
-    }
-    previous = token;
-  }
-  return '';
+/** Puts null in the place of these fields of a long row, so that they need no room. */
+function without(unread: ReadonlySet<string>, text: string): string {
+  if (unread.size === 0 || text.length <= maxValueBytes) return text;
+  let [kept, end] = ['', 0];
+  const left = new Set(unread);
+  forEachField(text, (name, from, to) => {
+    if (left.delete(name)) [kept, end] = [`${kept}${text.slice(end, from)}null`, to];
+  });
+  return kept + text.slice(end);
 }

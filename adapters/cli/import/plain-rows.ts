@@ -3,32 +3,36 @@ import type { JsonSchema } from '../../app/model/json-schema.js';
 import type { Fields } from '../../app/data/rows.js';
 import { errorMessage } from '../../errors.js';
 import { InputError } from '../input.js';
-import { csvRows, delimiterOf } from './csv-rows.js';
+import type { Cell, Cells } from './csv-rows.js';
+import { csvRows, dialectOf } from './csv-rows.js';
 import { openUtf8 } from './encoding.js';
 import type { FileRow, KeyedRecord } from './file-row.js';
 import { jsonRows } from './json-rows.js';
 import type { Position } from './position.js';
 import type { RowFlags } from './row-flags.js';
-import { quoted, refuse } from './scalars.js';
+import { beyondIntegers, quoted, refuse, shortestOf } from './scalars.js';
 import { Shape } from './shape.js';
-import { Values } from './values.js';
+import { isJsonNumber, Values } from './values.js';
 
-type Row<Cell> = readonly (readonly [name: string, cell: Cell])[];
-type Convert<Cell> = (cell: Cell, shape: Shape) => unknown;
+type Row<Value> = readonly (readonly [name: string, cell: Value])[];
+type Convert<Value> = (cell: Value, shape: Shape) => unknown;
 
 /** The memory for finding repeated keys. It holds about 5 million UUIDs. */
 const seenKeys = { maxBytes: 512 << 20, bytesEach: 64 };
 
-const keyShape = new Shape({ type: 'string' });
+const textShape = new Shape({ type: 'string' });
+const noKey = 'each row needs a text or a number here, as its key';
 
 export class PlainRows {
   private readonly shape: Shape;
+  private readonly keyShape: Shape;
   private readonly values: Values;
   private readonly typed = new Map<string, Shape>();
   private readonly ignored: Set<string>;
   /** The columns that an option names, and that no row has had so far. */
   private readonly unseen: Set<string>;
   private readonly lineOfKey = new Map<string, number>();
+  private readonly notes = new Map<string, string>();
   private keyBytes = 0;
   private isRead = false;
   private header: Uint8Array = new Uint8Array();
@@ -38,13 +42,16 @@ export class PlainRows {
     private readonly flags: RowFlags,
     private readonly position: Position,
   ) {
-    const { key, types = [], rename, ignore, zone } = flags;
+    const { key, types = [], rename, ignore, keepUnknown } = flags;
     this.shape = new Shape(schema);
-    this.values = new Values(zone);
+    this.values = new Values(flags, keepUnknown ?? this.shape.isLoose);
     for (const [name, type] of types) this.typed.set(name, this.shapeOf(name).withType(type));
     this.ignored = new Set(ignore);
     this.unseen = new Set([...this.ignored, ...this.typed.keys(), ...(rename?.keys() ?? [])]);
     if (this.shapeOf(key).isUndeclared && !rename?.has(key)) this.ignored.add(key);
+    // An ignored column is not the field of the same name.
+    const isTyped = this.typed.has(key) || !this.ignored.has(key);
+    this.keyShape = isTyped ? this.shapeOf(key) : new Shape({});
   }
 
   /** What the operator should know after the import. */
@@ -52,7 +59,7 @@ export class PlainRows {
     const unseen = this.isRead ? [...this.unseen] : [];
     const texts = unseen.map((name) => `No row has the column ${quoted(name)}.`);
     if (this.values.hasCutTimes) texts.push('Times were cut to whole milliseconds.');
-    return texts;
+    return [...texts, ...this.notes.values()];
   }
 
   /**
@@ -66,35 +73,73 @@ export class PlainRows {
 
   /** The position is that of the last row that it has yielded, or of the fault that it throws. */
   async *read(input: AsyncIterable<Buffer>): AsyncGenerator<FileRow> {
-    const { flags, values, position } = this;
-    const { head, chunks } = await openUtf8(input, flags.encoding);
-    if (/^\s*[[{]/.test(head)) {
-      const convert: Convert<unknown> = (json, shape) => values.ofJson(json, shape);
-      for await (const { fields, bytes } of jsonRows(chunks, position)) {
-        yield { read: () => this.recordOf(Object.entries(fields()), convert), bytes };
-      }
-      this.isRead = true;
-      return;
-    }
-    const delimiter = delimiterOf(head, flags.key);
-    // Where the decimal mark is a comma, spreadsheets use another delimiter.
-    const mark = flags.decimal ?? (delimiter === ',' ? undefined : 'unknown');
-    const dialect = { delimiter, key: flags.key, nullText: flags.null };
-    const convert: Convert<string | null> = (cell, shape) => values.ofCell(cell, shape, mark);
-    for await (const { cells, bytes, header } of csvRows(chunks, dialect, position)) {
-      this.header = header;
-      yield { read: () => this.recordOf(cells(), convert), bytes };
-    }
+    const { head, chunks } = await openUtf8(input, this.flags.encoding);
+    yield* /^\s*[[{]/.test(head) ? this.ofJson(chunks) : this.ofCsv(head, chunks);
     this.isRead = true;
   }
 
-  private recordOf<Cell>(row: Row<Cell>, convert: Convert<Cell>): KeyedRecord {
+  private async *ofJson(chunks: AsyncIterable<Buffer>): AsyncGenerator<FileRow> {
+    const { flags, values } = this;
+    const unread = new Set(flags.ignore?.filter((name) => name !== flags.key));
+    const convert: Convert<unknown> = (json, shape) => {
+      const value = values.ofJson(json, shape);
+      if (flags.null && /^(string|number)$/.test(typeof value) && String(value) === flags.null) {
+        this.note('null', `${quoted(flags.null)} was kept: in JSON, write null for no value.`);
+      }
+      return value;
+    };
+    for await (const { fields, bytes } of jsonRows(chunks, this.position)) {
+      const read = (): KeyedRecord => {
+        values.beginRow();
+        return this.recordOf(Object.entries(fields(values.room, unread)), convert);
+      };
+      yield { read, bytes };
+    }
+  }
+
+  private async *ofCsv(head: string, chunks: AsyncIterable<Buffer>): AsyncGenerator<FileRow> {
+    const { flags, values } = this;
+    const dialect = dialectOf(head, flags.key, flags.null);
+    // Where the decimal mark is a comma, spreadsheets use another delimiter.
+    const mark = flags.decimal ?? (dialect.delimiter === ',' ? undefined : 'unknown');
+    const convert: Convert<Cell> = (cell, shape) => values.ofCell(cell, shape, mark);
+    for await (const { cells, bytes, header } of csvRows(chunks, dialect, this.position)) {
+      this.header = header;
+      const read = (): KeyedRecord => {
+        values.beginRow();
+        const row = cells();
+        if (row.indented.length > 0) this.checkSpaces(row, dialect.isSpaced);
+        return this.recordOf(row.named, convert);
+      };
+      yield { read, bytes };
+    }
+  }
+
+  /** Postgres writes " a" without quotes, but never a space before a number or a date. */
+  private checkSpaces({ named, indented }: Cells, isSpaced: boolean): void {
+    const names = new Set(
+      indented.filter((name) => name === this.flags.key || !this.ignored.has(name)),
+    );
+    const cells = named.filter(([name]) => names.has(name));
+    const hasTypedCell = cells.some(
+      ([name, cell]) => !this.shapeOf(name).allowsText && cell?.trim(),
+    );
+    const remedy = 'space the header like the rows, or put the text in quotes';
+    for (const [name, cell] of cells.filter(([each]) => this.shapeOf(each).allowsText)) {
+      if (cell?.trim() && (isSpaced || hasTypedCell)) {
+        refuse(name, `begins with a space that may belong to the delimiter: ${remedy}`);
+      }
+      this.note('space', `${quoted(name)} keeps its leading space. If that is wrong, ${remedy}.`);
+    }
+  }
+
+  private recordOf<Value>(row: Row<Value>, convert: Convert<Value>): KeyedRecord {
     const record: Fields = {};
     let key: string | undefined;
     for (const [name, cell] of row) {
       try {
         this.unseen.delete(name);
-        if (name === this.flags.key) key = this.newKey(convert(cell, keyShape));
+        if (name === this.flags.key) key = this.newKey(cell, convert);
         if (this.ignored.has(name)) continue;
         const field = this.fieldOf(name);
         if (field === '__proto__' || Object.hasOwn(record, field)) {
@@ -103,7 +148,7 @@ export class PlainRows {
         const value = convert(cell, this.shapeOf(name));
         if (value !== undefined) record[field] = value;
       } catch (cause) {
-        const path = quoted([name, ...this.values.path.splice(0)].join('.'));
+        const path = quoted([name, ...this.values.path].join('.'));
         throw new InputError(`${path}: ${errorMessage(cause)}`, { cause });
       }
     }
@@ -115,18 +160,44 @@ export class PlainRows {
     return refuse(this.flags.key, `is not among the fields [${names.join(', ')}]: correct --key`);
   }
 
-  private newKey(key: unknown): string {
-    if (typeof key !== 'string' || key.trim() === '') {
-      throw new InputError('each row needs a text or a number here, as its key');
+  private newKey<Value>(cell: Value, convert: Convert<Value>): string {
+    const text = convert(cell, textShape);
+    if (typeof text !== 'string' || text.trim() === '') throw new InputError(noKey);
+    if (/^ *\d[.,]\d+E\+\d+$/.test(text) && !this.typed.has(this.flags.key)) {
+      refuse(text, 'may be an id that a spreadsheet has rounded: if not, give --types COLUMN=text');
     }
-    if (/^\d[.,]\d+E\+\d+$/.test(key) && !this.typed.has(this.flags.key)) {
-      refuse(key, 'may be an id that a spreadsheet has rounded: if not, give --types COLUMN=text');
-    }
+    const key = this.keyOf(text, cell, convert);
     const line = this.lineOfKey.get(key);
     if (line !== undefined) {
       refuse(key, `is also a key in line ${line}: delete one row, or give another --key`);
     }
     return key;
+  }
+
+  /** A key that comes from a number is the text of that number. Any other stays as it is. */
+  private keyOf<Value>(text: string, cell: Value, convert: Convert<Value>): string {
+    const type = this.keyShape.types.join();
+    if (type === 'text') return text;
+    if (type === 'number' || type === 'bigint') {
+      const value = convert(cell, this.keyShape);
+      if (typeof value !== 'number' && typeof value !== 'bigint') throw new InputError(noKey);
+      const isLong = typeof value === 'number' && Math.abs(value) > Number.MAX_SAFE_INTEGER;
+      const key = String(value);
+      return isLong && key !== shortestOf(text.trim()) ? refuse(text, beyondIntegers) : key;
+    }
+    if (isJsonNumber(cell)) return shortestOf(text);
+    if (/^-?\d+\.0$/.test(text)) {
+      this.note(
+        'key',
+        `The key ${quoted(text)} stays a text. For numbers, give --types COLUMN=number.`,
+      );
+    }
+    return text;
+  }
+
+  /** Keeps the first warning of each kind. */
+  private note(kind: 'null' | 'space' | 'key', text: string): void {
+    if (!this.notes.has(kind)) this.notes.set(kind, `In line ${this.position.line}: ${text}`);
   }
 
   /** Only a valid row takes its key. */

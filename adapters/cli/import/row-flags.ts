@@ -16,6 +16,8 @@ export interface RowFlags {
   readonly decimal?: '.' | ',';
   readonly null?: string;
   readonly encoding?: string;
+  /** `import` has this option for an export, too. */
+  readonly keepUnknown?: true;
 }
 
 const needKey = ['types', 'rename', 'ignore', 'zone', 'decimal', 'null', 'encoding'];

@@ -12,7 +12,12 @@ const grouped = {
 };
 const isoTime =
   /^(\d{4}-\d\d-(\d\d))(?:[T ](\d\d:\d\d)(?::(\d\d)(?:\.(\d+))?)? ?(Z|UTC|[+-][\d:]+)?)?$/i;
+/** Year, month, day, hour and minute, as in 203001310800. */
+const compactTime = /^(19|20)\d\d(0[1-9]|1[0-2])(0[1-9]|[12]\d|3[01])([01]\d|2[0-3])[0-5]\d$/;
 const markHint = "give the file's decimal mark, as --decimal . or --decimal ,";
+
+export const beyondIntegers =
+  'is beyond 2^53, where numbers are rounded: make the field a text or a bigint';
 
 export function quoted(text: string): string {
   return toJson(text.length > 40 ? `${text.slice(0, 40)}…` : text);
@@ -46,15 +51,35 @@ export function numberOf(text: string): number {
     refuse(text, hasMarks ? `is ambiguous: ${markHint}` : 'is not a number: write it as -1234.5');
   }
   const number = Number(text);
-  if (exponent === undefined && Math.abs(number) > Number.MAX_SAFE_INTEGER) {
-    refuse(text, 'is beyond 2^53, where numbers are rounded: make the field a text or a bigint');
-  }
   const digits = digitsOf(mantissa);
-  // Some programs print 17 digits of a double, instead of the fewest that identify it.
-  const isExact =
-    digits === digitsOf(String(number)) ||
-    digits === digitsOf(number.toPrecision(Math.min(digits.length || 1, 100)));
-  return isExact ? number : refuse(text, 'would be rounded: round it, or make the field a text');
+  if (digits === digitsOf(String(number))) return number;
+  if (
+    exponent === undefined &&
+    !mantissa.includes('.') &&
+    Math.abs(number) > Number.MAX_SAFE_INTEGER
+  ) {
+    return digits === digitsOf(number.toPrecision(100)) ? number : refuse(text, beyondIntegers);
+  }
+  if (isPrintOf(number, digits)) return number;
+  return refuse(text, 'would be rounded: round it, or make the field a text');
+}
+
+/** Some programs print 17 or more digits of a double, and sqlite3 errs in those after the 17th. */
+function isPrintOf(number: number, digits: string): boolean {
+  if (digits === digitsOf(number.toPrecision(Math.min(digits.length, 100)))) return true;
+  const first20 = (all: string): bigint => BigInt(all.slice(0, 20).padEnd(20, '0'));
+  const error = first20(digits) - first20(digitsOf(number.toPrecision(20)));
+  return -1000n < error && error < 1000n;
+}
+
+/** The shortest text of a number, such as 8 for 8.0. It keeps the digits that a double lacks. */
+export function shortestOf(text: string): string {
+  const [, integer] = /^(-?\d+)(\.0+)?$/.exec(text) ?? [];
+  try {
+    return integer ?? String(numberOf(text));
+  } catch {
+    return text;
+  }
 }
 
 /** The significant digits. */
@@ -63,8 +88,8 @@ function digitsOf(text: string): string {
 }
 
 export function bigintOf(text: string): bigint {
-  if (/^[+-]?\d{1,2400}$/.test(text)) return BigInt(text);
-  return refuse(text, 'is not an integer: write only its digits');
+  const [, digits] = /^([+-]?\d{1,2400})(\.0+)?$/.exec(text) ?? [];
+  return BigInt(digits ?? refuse(text, 'is not an integer: write only its digits'));
 }
 
 export function booleanOf(text: string): boolean {
@@ -85,8 +110,24 @@ export function offsetMsOf(zone: string): number {
   return (sign === '-' ? -1000 : 1000) * (Number(hours) * 3600 + +minutes * 60 + +seconds);
 }
 
-/** `isCut`: the text has digits beyond the millisecond. */
-export function dateOf(text: string, defaultZone?: string): { date: Date; isCut: boolean } {
+/** Without `isMs`, it takes only the numbers that can't well be seconds, or digits of a date. */
+function dateOfMs(text: string, isMs: boolean): Date {
+  const ms = Number(text);
+  if (!isMs && (!/^-?\d{12,13}$/.test(String(ms)) || compactTime.test(text))) {
+    const remedy = 'write it as 2030-01-31, or give --types COLUMN=epoch-ms if it is milliseconds';
+    refuse(text, `is not an ISO date, and its unit is unclear: ${remedy}`);
+  }
+  const date = new Date(ms);
+  return date.getTime() === ms ? date : refuse(text, 'is not a date in whole milliseconds');
+}
+
+/** `isMs`: each number is milliseconds. `isCut`: the text has digits beyond the millisecond. */
+export function dateOf(
+  text: string,
+  defaultZone: string | undefined,
+  isMs: boolean,
+): { date: Date; isCut: boolean } {
+  if (plainNumber.test(text)) return { date: dateOfMs(text, isMs), isCut: false };
   const [, day, dayOfMonth, time, seconds = '00', fraction = '', zone = defaultZone] =
     isoTime.exec(text) ?? [];
   if (day === undefined) {

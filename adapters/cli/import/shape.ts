@@ -13,26 +13,34 @@ export class Shape {
   /** As `--types` names them, without null. Empty: the schema does not tell. */
   readonly types: readonly string[];
   readonly allowsNull: boolean;
+  readonly allowsText: boolean;
   /** The schema lists the fields beside this one, but not this one. */
   readonly isUndeclared: boolean;
+  /** The schema says that it keeps the fields that it does not list. */
+  readonly isLoose: boolean;
   private readonly options: readonly JsonSchema[];
   private readonly names: ReadonlySet<string>;
+  private readonly defaults: readonly string[];
   private readonly tupleLength: number;
   /** Null stands for all undeclared fields. */
   private readonly parts = new Map<string | number | null, Shape>();
 
-  /** A value may fit any of the `schemas`. */
+  /** A value may fit any of the `schemas`. `isGiven`: the type comes from `--types`. */
   constructor(
     private readonly root: JsonSchema,
     schemas: readonly JsonSchema[] = [root],
     readonly isRequired = false,
+    readonly isGiven = false,
   ) {
     this.options = optionsOf(root, schemas);
     const lists = this.options.map(typesOf);
     const types = new Set(lists.some(({ length }) => length === 0) ? [] : lists.flat());
     this.allowsNull = types.size === 0 || types.delete('null');
     this.types = [...types];
+    this.allowsText = types.size === 0 || types.has('text');
     this.isUndeclared = schemas.length === 0;
+    this.isLoose = this.options.some(({ additionalProperties }) => additionalProperties);
+    this.defaults = schemas.includes(root) ? (root.tableDefaults ?? []) : [];
     this.names = new Set(this.options.flatMap(({ properties = {} }) => Object.keys(properties)));
     this.tupleLength = Math.max(0, ...this.options.map((each) => each.prefixItems?.length ?? 0));
   }
@@ -58,7 +66,7 @@ export class Shape {
   withType(type: string): Shape {
     if (this.types.join() === type) return this;
     const schema = { type: this.allowsNull ? [type, 'null'] : type };
-    return new Shape(this.root, [schema], this.isRequired);
+    return new Shape(this.root, [schema], this.isRequired, true);
   }
 
   private part(key: string | number | null, select: (option: JsonSchema) => unknown): Shape {
@@ -66,7 +74,9 @@ export class Shape {
     if (part !== undefined) return part;
     const options = this.options.filter(({ type }) => type !== 'null');
     const schemas = options.map(select).filter(Boolean) as JsonSchema[];
-    const isRequired = options.every(({ required }) => required?.includes(String(key)));
+    const name = String(key);
+    const isRequired =
+      !this.defaults.includes(name) && options.every(({ required }) => required?.includes(name));
     this.parts.set(key, (part = new Shape(this.root, schemas, isRequired)));
     return part;
   }

@@ -3,49 +3,98 @@ import { fromTagged, maxDepth, tagExamples } from '../../app/admin/record-text.j
 import type { Fields } from '../../app/data/rows.js';
 import { fieldOf } from '../../app/data/rows.js';
 import { InputError } from '../input.js';
+import type { Cell } from './csv-rows.js';
 import { parseExactly } from './json-rows.js';
+import { RecordRoom } from './record-room.js';
+import type { RowFlags } from './row-flags.js';
 import type { DecimalMark } from './scalars.js';
 import { bigintOf, booleanOf, bytesOf, dateOf, numberOf, refuse, withPoint } from './scalars.js';
 import type { Shape } from './shape.js';
 
-export const columnTypes = 'text number bigint boolean date ms iso bytes json'.split(' ');
+export const columnTypes = 'text number bigint boolean date epoch-ms ms iso bytes json'.split(' ');
 
 const numberTags = ['$numberInt', '$numberLong', '$numberDouble', '$numberDecimal'];
 
-/** Each method throws an error with a remedy. Undefined as a result leaves the field out. */
+/** Whether `parseExactly` has made this of a number. */
+export function isJsonNumber(json: unknown): boolean {
+  if (typeof json !== 'object') return typeof json === 'number';
+  return numberTags.some((tag) => fieldOf(json, tag) !== undefined);
+}
+
+/**
+ * Each method throws an error with a remedy. Undefined as a result leaves the field out.
+ * All formats share `noValue` and `ofString`. `ofCell` only decides which of them a cell is.
+ */
 export class Values {
   /** The place of the current value within its column. It stays when a method throws. */
   readonly path: (string | number)[] = [];
+  readonly room = new RecordRoom();
   /** Whether a time has lost digits beyond the millisecond. */
   hasCutTimes = false;
 
-  constructor(private readonly zone: string | undefined) {}
+  /** `keepsUnknown`: the record may have fields that the schema does not declare. */
+  constructor(
+    private readonly flags: Pick<RowFlags, 'zone' | 'null'>,
+    private readonly keepsUnknown: boolean,
+  ) {}
 
-  /** Null is an empty cell without quotes. */
-  ofCell(cell: string | null, shape: Shape, mark: DecimalMark | undefined): unknown {
-    const { types, allowsNull, isRequired, isUndeclared } = shape;
-    if (isUndeclared) return cell ?? undefined;
-    const mayBeText = types.includes('text') || types.length === 0;
-    if (cell && (mayBeText || cell.trim() !== '')) return this.ofText(cell, shape, mark);
-    if (mayBeText && (cell === '' || (isRequired && !allowsNull))) return '';
-    return allowsNull ? null : undefined;
+  beginRow(): void {
+    this.path.length = 0;
+    this.room.clear();
+  }
+
+  ofCell(cell: Cell, shape: Shape, mark: DecimalMark | undefined): unknown {
+    const text = cell === undefined && this.isEmptyCellText(shape) ? '' : (cell ?? null);
+    if (text === null) return shape.isUndeclared ? undefined : noValue(shape);
+    if (shape.allowsText) this.room.take(text.length);
+    const isText = shape.isUndeclared || (text === '' && shape.allowsText);
+    return isText ? text : this.ofString(text, shape, mark);
   }
 
   ofJson(json: unknown, shape: Shape): unknown {
-    if (json === null) return shape.allowsNull ? null : undefined;
-    if (typeof json === 'number')
+    if (json === null) return noValue(shape);
+    if (typeof json === 'string') {
+      const isText = shape.allowsText || (shape.isGiven && shape.types[0] === 'json');
+      return isText ? json : this.ofString(json, shape);
+    }
+    if (typeof json === 'number') {
       return fits('number', shape) ? json : this.ofText(`${json}`, shape);
-    if (typeof json === 'string') return fits('text', shape) ? json : this.ofText(json, shape);
-    if (typeof json !== 'object') return json;
+    }
+    if (typeof json === 'boolean') {
+      const isConverted = shape.isGiven || shape.types.join() === 'text';
+      return isConverted && !fits('boolean', shape) ? this.ofText(`${json}`, shape) : json;
+    }
     if (this.path.length === maxDepth) throw new InputError(`it is nested over ${maxDepth} deep`);
-    if (Array.isArray(json))
-      return json.map((item, at) => this.ofPart(at, item, shape.item(at)) ?? null);
-    const fields = Object.entries(json as Fields);
+    const fields = Array.isArray(json) ? [] : Object.entries(json as Fields);
     const [tag = '', content] = fields[0] ?? [];
     const tagged = fields.length === 1 ? this.ofTag(tag, content, shape) : null;
     if (tagged !== null) return tagged;
-    const parts = fields.map(([name, part]) => [name, this.ofPart(name, part, shape.field(name))]);
-    return Object.fromEntries(parts.filter(([, part]) => part !== undefined));
+    if (shape.isGiven && !fits('json', shape)) {
+      throw new InputError(`a list or an object is no ${shape.types.join()}: correct --types`);
+    }
+    if (Array.isArray(json)) {
+      return json.map((item, at) => this.ofPart(at, item, shape.item(at)) ?? null);
+    }
+    for (const field of fields) field[1] = this.ofPart(field[0], field[1], shape.field(field[0]));
+    return Object.fromEntries(fields.filter(([, part]) => part !== undefined));
+  }
+
+  /** Without a text for no value, an empty cell is no value wherever the field can have none. */
+  private isEmptyCellText({ allowsText, allowsNull, isRequired, isUndeclared }: Shape): boolean {
+    if (this.flags.null) return isUndeclared ? this.keepsUnknown : allowsText;
+    return allowsText && isRequired && !allowsNull;
+  }
+
+  /** Where a blank text or that of `--null` can't be a value, it is no value, also in quotes. */
+  private ofString(text: string, shape: Shape, mark?: DecimalMark): unknown {
+    if (shape.allowsText) return this.ofText(text, shape);
+    if (text.trim() === '') return noValue(shape);
+    try {
+      return this.ofText(text, shape, mark);
+    } catch (error) {
+      if (text.trim() === this.flags.null) return noValue(shape);
+      throw error;
+    }
   }
 
   private ofPart(name: string | number, json: unknown, shape: Shape): unknown {
@@ -58,7 +107,10 @@ export class Values {
   /** Reads Mongo's Extended JSON, and the tags of an export. Null: it is an ordinary object. */
   private ofTag(tag: string, content: unknown, shape: Shape): unknown {
     if (typeof content === 'string') {
-      if (tag === '$oid' || tag === '$uuid') return content;
+      if (tag === '$oid' || tag === '$uuid') return this.ofJson(content, shape);
+      if (tag === '$bigint' && !fits('bigint', shape) && shape.types.length === 1) {
+        return this.ofText(content, shape);
+      }
       if (numberTags.includes(tag)) {
         return fits('number', shape) ? numberOf(content) : this.ofText(content, shape);
       }
@@ -94,6 +146,8 @@ export class Values {
         return booleanOf(text);
       case 'date':
         return this.dateOf(text);
+      case 'epoch-ms':
+        return this.dateOf(text, true);
       case 'ms':
         return this.dateOf(text).getTime();
       case 'iso':
@@ -101,7 +155,7 @@ export class Values {
       case 'bytes':
         return bytesOf(text);
       case 'json':
-        return this.ofJson(jsonOf(text), shape);
+        return this.ofJson(jsonOf(text, this.room), shape);
       default:
         return refuse(
           text,
@@ -110,11 +164,16 @@ export class Values {
     }
   }
 
-  private dateOf(text: string): Date {
-    const { date, isCut } = dateOf(text, this.zone);
+  private dateOf(text: string, isMs = false): Date {
+    const { date, isCut } = dateOf(text, this.flags.zone, isMs);
     this.hasCutTimes ||= isCut;
     return date;
   }
+}
+
+/** A field that is left out gets its default. If it needs a value, the schema refuses it. */
+function noValue({ allowsNull }: Shape): null | undefined {
+  return allowsNull ? null : undefined;
 }
 
 /** Whether a value of this type stays as it is. If it is wrong, the schema refuses it. */
@@ -122,9 +181,9 @@ function fits(type: string, { types }: Shape): boolean {
   return types.includes(type) || types.every((each) => each === 'json');
 }
 
-function jsonOf(text: string): unknown {
+function jsonOf(text: string, room: RecordRoom): unknown {
   try {
-    return parseExactly(text);
+    return parseExactly(text, room);
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
     return refuse(text, 'is not JSON: write it as ["a"] or {"a":1}, in Postgres with to_json()');

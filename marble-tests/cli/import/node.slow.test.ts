@@ -60,3 +60,12 @@ it('sends few lines twice to a leader that has time for only 20 in a batch', asy
   expect(applied).toEqual(keys);
   expect(sent).toBeLessThan(2 * keys.length);
 });
+
+it("gives a row without a value the table's default, in each format", async () => {
+  const rows = table(z.object({ role: z.string() }), { defaults: { role: 'guest' } });
+  const { load, records } = await openApp({ rows });
+  for (const file of ['id,role\n1,', '{"id":2,"role":null}', '[{"id":3}]']) {
+    await load(file, { rows: { key: 'id' } });
+  }
+  expect(Object.values(await records())).toEqual(Array(3).fill({ role: 'guest' }));
+});

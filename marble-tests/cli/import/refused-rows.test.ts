@@ -32,6 +32,7 @@ it.each([
   ['invalid UTF-8', 'id,n\n1,1\n2,\xe9', 'id,n\n2,\xe9\n'],
   ['an ambiguous NULL', 'sep=,\nid,n\n2,NULL\n1,1', 'id,n\n2,NULL\n'],
   ['a repeated header', 'id,n\nid,n\n1,1', 'id,n\nid,n\n'],
+  ['a row with spaces', 'id, n, t\n2,  x, "a,b"\n1, 1, a', 'id, n, t\n2,  x, "a,b"\n'],
   ['invalid JSON', '{"id":2,}\n{"id":1}', '{"id":2,}\n'],
   ['a repeated field', '[{"id":2,"id":3},{"id":1}]', '{"id":2,"id":3}\n'],
   ['no key', '[{"n":2},{"id":1},{\n"n":3}]', '{"n":2}\n{\n"n":3}\n'],

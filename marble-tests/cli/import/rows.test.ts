@@ -1,16 +1,11 @@
 /** The records that `import --key` makes of the files of other systems. */
-import { Readable } from 'node:stream';
-import { Command } from 'commander';
 import * as v from 'valibot';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
 import * as mini from 'zod/mini';
 import { jsonSchemaOf } from '../../../adapters/app/model/json-schema.js';
 import type { Schema } from '../../../adapters/app/model/schema.js';
-import { PlainRows } from '../../../adapters/cli/import/plain-rows.js';
-import { describeLine, firstPosition } from '../../../adapters/cli/import/position.js';
-import { addRowFlags } from '../../../adapters/cli/import/row-flags.js';
-import { errorMessage } from '../../../adapters/errors.js';
+import { readRows } from './read.js';
 
 const Row = z.object({
   text: z.string(),
@@ -45,28 +40,8 @@ const ValibotRow = v.object({ ...fields, rows: v.array(v.object(fields)) });
 const iso = '2026-03-04T08:00:00.123Z';
 const at = new Date(iso);
 
-async function read(file: string | Buffer, flags = '', schema: Schema = Row) {
-  const command = addRowFlags(new Command().exitOverride().configureOutput({ writeErr() {} }));
-  command.parse(`--key id ${flags}`.trim().split(' '), { from: 'user' });
-  const position = firstPosition();
-  const rows = new PlainRows(jsonSchemaOf(schema), command.opts(), position);
-  const bytes = Buffer.from(file);
-  const size = bytes.length > 1e6 ? 1 << 16 : 7;
-  const length = Math.ceil(bytes.length / size);
-  const chunks = Array.from({ length }, (_, n) => bytes.subarray(n * size, (n + 1) * size));
-  const records: Record<string, unknown> = {};
-  try {
-    for await (const row of rows.read(Readable.from(chunks))) {
-      const { key, record } = row.read();
-      records[key] = record;
-    }
-    return { records, said: rows.warnings.join(' ') };
-  } catch (error) {
-    return {
-      records,
-      said: `${describeLine(position.line, position.row)}: ${errorMessage(error)}`,
-    };
-  }
+function read(file: string | Buffer, flags = '', schema: Schema = Row) {
+  return readRows(file, flags, jsonSchemaOf(schema));
 }
 
 it.each<[string, object, string?]>([
@@ -121,7 +96,12 @@ it.each([
   ['n', '1.234', '--decimal'],
   ['n', '0x10', 'not a number'],
   ['n', '9007199254740993', '2^53'],
-  ['n', '0.12345678901234567891', 'rounded'],
+  ['n', '0.33333333333333333333', 'rounded'],
+  ['n', '9007199254740993.0', 'rounded'],
+  ['at', '20300131', 'epoch-ms'],
+  ['at', '203001310800', 'epoch-ms'],
+  ['at', '1772611200123456', 'epoch-ms'],
+  ['at', '0', 'epoch-ms'],
   ['n', '1e999', 'rounded'],
   ['n', iso, '=ms'],
   ['is', 'maybe', 'neither'],
