@@ -28,6 +28,8 @@ export interface Cells {
    * header has, or one after each delimiter of the row.
    */
   readonly indented: readonly string[];
+  /** Some programs quote every cell, and so write no value as the empty text. */
+  readonly isAllQuoted: boolean;
 }
 
 export interface CsvRow {
@@ -187,12 +189,13 @@ function cellsOf({ record, raw }: RawRow, names: readonly string[], dialect: Dia
   }
   const { nullText, isSpaced } = dialect;
   const indented: string[] = [];
-  let start = 0;
+  let [start, isAllQuoted] = [0, true];
   const cells = record.map((bytes, at) => {
     const isQuoted = raw[start] === '"';
     start += bytes.length + (isQuoted ? countOf(/"/g, bytes) + 3 : 1);
     const cell = decoded(bytes);
     if (isQuoted) return cell;
+    isAllQuoted = false;
     if (at > 0 && cell.startsWith(' ')) indented.push(names[at] ?? '');
     if (nullText === undefined && (cell === 'NULL' || cell === '\\N')) {
       const remedy = `give --null '${cell}' if it means no value, or --null '' if it is a text`;
@@ -203,7 +206,7 @@ function cellsOf({ record, raw }: RawRow, names: readonly string[], dialect: Dia
   // An editor may have removed the space at the end of the line.
   const spaces = indented.length + (cells.at(-1) === undefined ? 1 : 0);
   const isIndented = isSpaced || spaces === cells.length - 1;
-  return { named: namedCells(names, cells), indented: isIndented ? indented : [] };
+  return { named: namedCells(names, cells), indented: isIndented ? indented : [], isAllQuoted };
 }
 
 function namedCells(names: readonly string[], cells: readonly Cell[]): [string, Cell][] {

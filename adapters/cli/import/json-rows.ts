@@ -40,7 +40,7 @@ export async function* jsonRows(
 /** A number that `JSON.parse` might change, such as a long id or 1.50, becomes a Mongo decimal. */
 export function parseExactly(text: string, room: RecordRoom): unknown {
   requireRoom(text, 'a row', maxRowBytes);
-  // Each value and each name follows one of these marks, and needs a byte.
+  // Each value, name and escaped character follows one of these marks, and needs a byte.
   forEachMark(text, (mark, at) => {
     if (mark !== ']' && mark !== '}' && text[at + 1] !== ']' && text[at + 1] !== '}') room.take(1);
   });
@@ -54,14 +54,16 @@ export function parseExactly(text: string, room: RecordRoom): unknown {
   return JSON.parse(exact);
 }
 
-/** Visits the brackets, braces, commas and colons outside of strings. */
+/** Visits the brackets, braces, commas and colons outside of strings, and the escapes within. */
 function forEachMark(text: string, visit: (mark: string, at: number) => void): void {
   let isInString = false;
   for (let at = 0; at < text.length; at += 1) {
     const character = text[at] as string;
     if (character === '"') isInString = !isInString;
-    else if (isInString) at += character === '\\' ? 1 : 0;
-    else if (marks.has(character)) visit(character, at);
+    else if (isInString ? character === '\\' : marks.has(character)) {
+      visit(character, at);
+      if (isInString) at += 1;
+    }
   }
 }
 

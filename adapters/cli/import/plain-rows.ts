@@ -109,6 +109,7 @@ export class PlainRows {
         values.beginRow();
         const row = cells();
         if (row.indented.length > 0) this.checkSpaces(row, dialect.isSpaced);
+        if (row.isAllQuoted) this.checkEmptyTexts(row);
         return this.recordOf(row.named, convert);
       };
       yield { read, bytes };
@@ -130,6 +131,15 @@ export class PlainRows {
         refuse(name, `begins with a space that may belong to the delimiter: ${remedy}`);
       }
       this.note('space', `${quoted(name)} keeps its leading space. If that is wrong, ${remedy}.`);
+    }
+  }
+
+  private checkEmptyTexts({ named }: Cells): void {
+    for (const [name, cell] of named) {
+      if (cell !== '' || this.ignored.has(name)) continue;
+      const { allowsText, allowsNull, isRequired } = this.shapeOf(name);
+      if (!allowsText || (isRequired && !allowsNull)) continue;
+      this.note('quotes', `${quoted(name)} is the empty text. For no value, write no quotes.`);
     }
   }
 
@@ -196,7 +206,7 @@ export class PlainRows {
   }
 
   /** Keeps the first warning of each kind. */
-  private note(kind: 'null' | 'space' | 'key', text: string): void {
+  private note(kind: 'null' | 'space' | 'quotes' | 'key', text: string): void {
     if (!this.notes.has(kind)) this.notes.set(kind, `In line ${this.position.line}: ${text}`);
   }
 
