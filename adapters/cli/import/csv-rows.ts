@@ -1,5 +1,5 @@
 /** Reads the rows of a CSV file that begins with the names of its columns. */
-import type { CsvError, Options } from 'csv-parse';
+import type { Options } from 'csv-parse';
 import { Parser } from 'csv-parse';
 import { parse } from 'csv-parse/sync';
 import { maxJsonBytes } from '../../key-value/json-text.js';
@@ -161,7 +161,8 @@ async function* rawRows(
   cause ??= await new Promise((resolve) => parser.end((error?: Error) => resolve(error)));
   yield rows;
   if (!cause) return;
-  if ((cause as CsvError).index === maxCells) throw new InputError(tooManyCells, { cause });
+  if ((cause as { index?: number }).index === maxCells)
+    throw new InputError(tooManyCells, { cause });
   throw new InputError(`a quote is misplaced or not closed: ${quoteRule}`, { cause });
 }
 

@@ -20,12 +20,14 @@ export class Shape {
   readonly isLoose: boolean;
   private readonly options: readonly JsonSchema[];
   private readonly names: ReadonlySet<string>;
-  private readonly defaults: readonly string[];
   private readonly tupleLength: number;
   /** Null stands for all undeclared fields. */
   private readonly parts = new Map<string | number | null, Shape>();
 
-  /** A value may fit any of the `schemas`. `isGiven`: the type comes from `--types`. */
+  /**
+   * A value may fit any of the `schemas`. `isRequired`, which only columns use: the field needs a
+   * value and has no default. `isGiven`: the type comes from `--types`.
+   */
   constructor(
     private readonly root: JsonSchema,
     schemas: readonly JsonSchema[] = [root],
@@ -40,7 +42,6 @@ export class Shape {
     this.allowsText = types.size === 0 || types.has('text');
     this.isUndeclared = schemas.length === 0;
     this.isLoose = this.options.some(({ additionalProperties }) => additionalProperties);
-    this.defaults = schemas.includes(root) ? (root.tableDefaults ?? []) : [];
     this.names = new Set(this.options.flatMap(({ properties = {} }) => Object.keys(properties)));
     this.tupleLength = Math.max(0, ...this.options.map((each) => each.prefixItems?.length ?? 0));
   }
@@ -76,7 +77,8 @@ export class Shape {
     const schemas = options.map(select).filter(Boolean) as JsonSchema[];
     const name = String(key);
     const isRequired =
-      !this.defaults.includes(name) && options.every(({ required }) => required?.includes(name));
+      !this.root.tableDefaults?.includes(name) &&
+      options.every(({ required }) => required?.includes(name));
     this.parts.set(key, (part = new Shape(this.root, schemas, isRequired)));
     return part;
   }
