@@ -35,6 +35,10 @@ export interface Comparison {
 /** The node lists its last group before each write. */
 const rangesPerGroup = 500;
 
+export function subfolderOf(archive: string, history: string, { id }: CommittedLog): string {
+  return join(archive, folderName(history), folderName(id));
+}
+
 export async function endOf(folder: string): Promise<ArchiveEnd> {
   const listing = await listNode(folder);
   const baseIndex = listing.bases.at(-1)?.index ?? 0;
@@ -59,7 +63,7 @@ export async function findEnd(
   let possible: Comparison | undefined;
   for (let number = 1; ; number += 1) {
     const name = number === 1 ? history : `${history}.${number}`;
-    const end = await endOf(join(archive, folderName(name), folderName(log.id)));
+    const end = await endOf(subfolderOf(archive, name, log));
     const isEmpty = end.listing.bases.length === 0 && end.range === undefined;
     if (isEmpty) return possible ?? { end, verdict: 'unknown' };
     const comparison = await compare(end, log);

@@ -51,6 +51,10 @@ export class Archiver implements LogArchiver {
   ) {}
 
   get notice(): string | undefined {
+    return this.trouble ?? this.running?.writer.loss;
+  }
+
+  private get trouble(): string | undefined {
     const { folder } = this.settings;
     const fault = this.faults.copy ?? this.faults.maintenance;
     if (fault !== undefined) return `can't write its archive in ${folder} (${fault})`;
@@ -155,8 +159,8 @@ export class Archiver implements LogArchiver {
 
   /** Warns once when a trouble begins, and once when it has ended. */
   private report(): void {
-    const { notice, hasWarned } = this;
-    this.hasWarned = notice !== undefined;
-    if (this.hasWarned !== hasWarned) this.warn(notice ?? 'writes its archive again');
+    const { trouble, hasWarned } = this;
+    this.hasWarned = trouble !== undefined;
+    if (this.hasWarned !== hasWarned) this.warn(trouble ?? 'writes its archive again');
   }
 }

@@ -17,6 +17,7 @@ export interface ArchiveOptions {
 export interface ArchiveSettings {
   readonly folder: string;
   readonly keepMs: number;
+  readonly dataFolder: string;
 }
 
 export const dayMs = 86_400_000;
@@ -43,5 +44,5 @@ export function archiveSettings(given: unknown, dataFolder: string): ArchiveSett
   if ((resolve(folder) + sep).startsWith(resolve(dataFolder) + sep)) {
     throw new ConfigError('archive', 'give a folder outside of the data folder of the node');
   }
-  return { folder: resolve(folder), keepMs: keepDays * dayMs };
+  return { folder: resolve(folder), keepMs: keepDays * dayMs, dataFolder: resolve(dataFolder) };
 }

@@ -6,9 +6,10 @@ import { backupHead, framed } from '../server/backup.js';
 import { makeFolder } from '../storage/disk/folder.js';
 import { revisionAt } from '../store/index.js';
 import type { ArchiveEnd } from './archive-end.js';
-import { endOf, findEnd } from './archive-end.js';
-import type { BaseFile } from './files.js';
+import { endOf, findEnd, subfolderOf } from './archive-end.js';
+import type { BaseFile, Listing } from './files.js';
 import { addFile, addGroup, baseName, gapsOf, groupName, listNode, removeParts } from './files.js';
+import { hasArchivedTo, lossNotice, markBegunAgain, noteArchived } from './loss.js';
 import { describeSpan } from './moment.js';
 import type { ArchiveSettings } from './options.js';
 import { dayMs } from './options.js';
@@ -21,9 +22,12 @@ const baseAfter = { bytes: 256 << 20, snapshots: 4 };
 export class ArchiveWriter {
   /** The archive reaches this index. */
   index: LogIndex = 0;
+  /** The notice of an archive that replaces a lost one. */
+  loss: string | undefined;
   private namedGaps = 0;
-  /** When the node has found its folder empty, by the monotonic clock. */
-  private lostAt = -Infinity;
+  private oldestBase: BaseFile | undefined;
+  /** The data folder has the note that this archive exists. */
+  private isNoted = false;
   /** When this run has written each base, by the monotonic clock. */
   private readonly writtenAt = new Map<string, number>();
   private folder: string | null = null;
@@ -44,7 +48,9 @@ export class ArchiveWriter {
 
   /** The loss of the folder counts as long as its files would have been kept. */
   get gaps(): number {
-    return this.namedGaps + Number(this.log.scheduler.now() - this.lostAt < this.settings.keepMs);
+    const { loss, oldestBase } = this;
+    const isShort = oldestBase === undefined || this.baseAges()(oldestBase) < this.settings.keepMs;
+    return this.namedGaps + Number(loss !== undefined && isShort);
   }
 
   /**
@@ -55,13 +61,15 @@ export class ArchiveWriter {
     const { log, signal } = this;
     const { history } = log;
     if (history === null) return false;
+    const subfolder = subfolderOf(this.settings.folder, history, log);
     do {
       const end = await this.locate(history);
       if (end === null) return this.index >= upTo;
       const { path: folder, bases } = end.listing;
+      if (bases.length > 0) await this.checkLoss(end.listing);
       if (bases.length === 0 || end.index < log.compactedIndex) {
         if (log.snapshot.position.index < log.compactedIndex) return false;
-        await this.beginAgain(end);
+        await this.beginAgain(end, subfolder);
         return this.copy(upTo);
       }
       this.index = end.index;
@@ -76,24 +84,22 @@ export class ArchiveWriter {
       this.bytesSinceBase += range.bytes;
       this.index = range.last;
     } while (this.index < upTo);
+    // The note comes last, so that a fault of the data folder keeps no entry from the archive.
+    if (!this.isNoted && !signal.aborted) {
+      await noteArchived(this.settings.dataFolder, subfolder);
+      this.isNoted = true;
+    }
     return true;
   }
 
   /** Deletes old files. It runs beside `copy`. */
   async prune(): Promise<void> {
-    const { folder, log, settings } = this;
+    const { folder, settings } = this;
     if (folder === null) return;
     const listing = await listNode(folder);
-    const now = log.scheduler.now();
-    // A clock that jumps must neither empty the archive nor stop the deletions.
-    const timeOfDay = Math.min(Date.now(), this.epoch + now);
-    const ageOf = ({ path, time }: BaseFile): number => {
-      const at = this.writtenAt.get(path);
-      return at === undefined ? timeOfDay - time : now - at;
-    };
     const oldest = listing.bases[0]?.path ?? '';
     for (const path of this.writtenAt.keys()) if (path < oldest) this.writtenAt.delete(path);
-    await prune(listing, settings.keepMs, ageOf, this.signal);
+    await prune(listing, settings.keepMs, this.baseAges(), this.signal);
   }
 
   /** Adds a base if one is due. It runs beside `copy`. */
@@ -110,6 +116,26 @@ export class ArchiveWriter {
     if (log.snapshot.position.index <= this.index && folder === this.folder) {
       await this.addBase(folder);
     }
+  }
+
+  /** Returns the age of each base at this moment. */
+  private baseAges(): (base: BaseFile) => number {
+    const now = this.log.scheduler.now();
+    // A clock that jumps must neither empty the archive nor stop the deletions.
+    const timeOfDay = Math.min(Date.now(), this.epoch + now);
+    return ({ path, time }) => {
+      const at = this.writtenAt.get(path);
+      return at === undefined ? timeOfDay - time : now - at;
+    };
+  }
+
+  /** Warns once in each run while the alarm lasts, and once when it has ended. */
+  private async checkLoss({ path, bases }: Listing): Promise<void> {
+    const loss = await lossNotice(path);
+    this.oldestBase = bases[0];
+    if (loss === this.loss) return;
+    this.loss = loss;
+    this.warn(loss ?? `no longer reports a lost archive in ${path}`);
   }
 
   /** Null: the archive is ahead of the node. */
@@ -146,23 +172,31 @@ export class ArchiveWriter {
     return end;
   }
 
-  /** Writes the base from which the log of the node goes on. */
-  private async beginAgain({ listing, index }: ArchiveEnd): Promise<void> {
+  /** Writes the base from which the log of the node goes on. `subfolder`: its usual place. */
+  private async beginAgain({ listing, index }: ArchiveEnd, subfolder: string): Promise<void> {
+    const hasGap = listing.bases.length > 0;
+    const isLost = !hasGap && (await this.hasHadArchive(listing.path, subfolder));
     this.signal.throwIfAborted();
     await makeFolder(listing.path);
+    // The mark comes first: after a crash, a base without it would look like the old archive.
+    if (isLost) await markBegunAgain(listing.path);
     const gap = { first: index + 1, last: this.log.snapshot.position.index };
-    const hasGap = listing.bases.length > 0;
     await this.addBase(listing.path, hasGap ? gap.first : undefined);
     if (hasGap) {
       const advice = 'The archive of another node may have them';
       this.warn(
         `has a gap in its archive: a snapshot has replaced ${describeSpan(gap)}. ${advice}`,
       );
-    } else if (this.index > 0) {
-      this.lostAt = this.log.scheduler.now();
+    } else if (isLost) {
       const text = `has begun its archive again at revision ${revisionAt(gap.last)}`;
       this.warn(`has found no base in ${listing.path}, and ${text}`);
     }
+  }
+
+  private async hasHadArchive(path: string, subfolder: string): Promise<boolean> {
+    if (this.index > 0) return true;
+    // A node that begins `HISTORY.2` has found an archive, which differs from its log.
+    return path === subfolder && hasArchivedTo(this.settings.dataFolder, subfolder);
   }
 
   private async addBase(folder: string, gapFrom?: LogIndex): Promise<void> {

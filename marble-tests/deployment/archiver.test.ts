@@ -13,7 +13,7 @@ import { keyOf } from '../../adapters/store/record.js';
 import { archivePath } from './archive-volume.js';
 import type { Member, StartOptions } from './cluster.js';
 import { Cluster } from './cluster.js';
-import { flipBit, Folder } from './disk.js';
+import { flipBit, Folder, systemError } from './disk.js';
 import { simulate } from './scenarios.js';
 import { System } from './system.js';
 
@@ -27,6 +27,7 @@ class Story extends Cluster {
   readonly volume = this.files.volume;
   keepMs = dayMs;
   hasArchive = true;
+  archiveFolder = archivePath;
   override snapshotEntries = 10_000;
 
   get warnings(): string {
@@ -75,6 +76,10 @@ class Story extends Cluster {
     return { ...answer.status.archive, notice: answer.status.notice };
   }
 
+  async hasAlarm(): Promise<boolean> {
+    return /has not found its earlier archive/.test((await this.status()).notice ?? '');
+  }
+
   keys(at?: Moment, from = archivePath): Promise<string> {
     return this.run(() =>
       withPast(from, { at }, ({ store }) =>
@@ -109,7 +114,8 @@ class Story extends Cluster {
   }
 
   protected override launch(member: Member, options: StartOptions): KeyValueNode<string, string> {
-    const archive = { folder: archivePath, keepDays: member === this.a ? this.keepMs / dayMs : 7 };
+    const keepDays = member === this.a ? this.keepMs / dayMs : 7;
+    const archive = { folder: this.archiveFolder, keepDays };
     return keyValueNode({ ...options, ...(this.hasArchive && { archive }) });
   }
 }
@@ -276,7 +282,7 @@ describe('a folder that is removed', () => {
         expect(story.warnings).toMatch(/has begun its archive again at revision \d+/);
         expect([await story.keys(), (await story.status()).gaps]).toEqual(['x', 1]);
         await story.wait(20_000);
-        expect((await story.status()).gaps).toBe(0);
+        expect([(await story.status()).gaps, await story.hasAlarm()]).toEqual([0, true]);
       },
       { keepMs: 20_000 },
     ));
@@ -303,6 +309,127 @@ describe('a folder that is removed', () => {
       story.volume.root = root;
       await story.work(2);
       expect(await story.holes()).toEqual([expect.stringContaining('there is a gap')]);
+    }));
+});
+
+describe('a disk that is not mounted', () => {
+  // u: unmount; m: mount; r: restart; d: delete the mark; !: the status has the alarm
+  it.each([
+    ['at a start, and at each further one', '-(ur)-r-r', '-!!!!!'],
+    ['until it is mounted for a start', '-(ur)-(mr)-r', '-!!---'],
+    ['until it is mounted under the running node', '-(ur)-m-r', '-!!---'],
+    ['until the operator accepts the loss', '-(ur)-d-r', '-!!---'],
+    ['while the node runs, and after its restart', '-u-r-m', '-!!!!-'],
+    ['again, beside the files of the first time', '-(ur)(mr)(ur)mu', '-!-!-!'],
+  ])('raises the alarm %s', (_, steps, alarms) =>
+    tell(async (story) => {
+      const { volume } = story;
+      const [disk, mountPoint] = [volume.root, new Folder()];
+      let drawn = '';
+      for (const frame of steps.match(/\(\w+\)|./g) ?? []) {
+        if (frame.includes('r')) await story.finish();
+        if (/[um]/.test(frame)) volume.root = frame.includes('u') ? mountPoint : disk;
+        for (const { folder, name } of frame === 'd' ? volume.files(/begun-again$/) : []) {
+          folder.files.delete(name);
+        }
+        if (frame.includes('r')) await story.begin();
+        await story.work(2);
+        const hasAlarm = await story.hasAlarm();
+        expect((await story.status()).gaps).toBe(Number(hasAlarm));
+        drawn += hasAlarm ? '!' : '-';
+      }
+      expect(drawn).toBe(alarms);
+      expect([await story.keys(), await story.holes()]).toEqual(['w', []]);
+    }),
+  );
+
+  it('warns once in each run, also of a further fault, and says when the alarm ends', () =>
+    tell(async (story) => {
+      const { root } = story.volume;
+      await story.finish();
+      story.volume.root = new Folder();
+      await story.begin();
+      expect(story.warnings).toMatch(/^a has found no base.*\na has not found.*begun-again$/);
+      await story.finish();
+      await story.begin();
+      story.volume.faults.set('a', 'unreachable');
+      await story.work(3);
+      story.volume.faults.clear();
+      await story.work(3);
+      story.volume.root = root;
+      await story.wait(11_000);
+      const starts = story.warnings.split('\n').map((line) => line.split(' ', 4).join(' '));
+      expect(starts).toEqual([
+        'a has not found',
+        "a can't write its",
+        'a writes its archive',
+        'a no longer reports',
+      ]);
+    }));
+
+  it.each(['kill', 'power loss'] as const)('keeps the alarm after a %s at each step', (how) =>
+    tell(async (story) => {
+      await story.finish();
+      for (let count = 1, hasEnded = true; hasEnded; count += 1) {
+        story.volume.root = new Folder();
+        story.start(story.a);
+        await story.elected();
+        hasEnded = await story.atCall(count, () => story.end(story.a, how));
+        if (hasEnded) await story.ended(story.a).then(() => story.begin());
+        expect([count, await story.hasAlarm(), hasEnded || count > 12]).toEqual([
+          count,
+          true,
+          true,
+        ]);
+        await story.finish();
+      }
+    }),
+  );
+
+  it('raises no alarm for another archive folder, and then guards that one', () =>
+    tell(async (story) => {
+      await story.finish();
+      story.archiveFolder = `${archivePath}/other`;
+      await story.begin();
+      expect([await story.hasAlarm(), story.warnings]).toEqual([false, '']);
+      await story.finish();
+      story.volume.root = new Folder();
+      await story.begin();
+      expect(await story.hasAlarm()).toBe(true);
+    }));
+
+  it('raises no alarm if the first base was never written', () =>
+    tell(
+      async (story) => {
+        await story.finish();
+        story.hasArchive = true;
+        story.volume.faults.set('a', 'full');
+        await story.begin();
+        await story.finish();
+        story.volume.faults.clear();
+        await story.begin();
+        expect(await story.hasAlarm()).toBe(false);
+      },
+      { hasArchive: false },
+    ));
+
+  it('archives the writes while the data folder refuses the note, and adds that later', () =>
+    tell(async (story) => {
+      const notes = () => story.a.folder.names().filter((name) => name.startsWith('archived-'));
+      await story.finish();
+      for (const name of notes()) story.a.folder.files.delete(name);
+      const onCall: typeof story.files.onCall = ({ name }) => {
+        if (name.startsWith('archived-')) throw systemError('ENOSPC');
+      };
+      const undo = story.system.replace(story.files, { onCall });
+      await story.begin();
+      await story.work(2);
+      await story.put('x');
+      await story.wait(2000);
+      expect([await story.keys(), notes()]).toEqual(['wx', []]);
+      undo();
+      await story.wait(2000);
+      expect([notes().length, await story.hasAlarm()]).toEqual([1, false]);
     }));
 });
 

@@ -8,7 +8,10 @@ import { fileMode, folderMode, isIncidental, removeFile, syncFolder } from './sy
 
 export { fileMode, syncFolder };
 
-/** The files of a store. Names of segments sort by their numbers. */
+/**
+ * The files of a store. Names of segments sort by their numbers. The mark `archived` is not among
+ * them, so that it outlasts a resync.
+ */
 export const storeFile = new RegExp(
   '^(log-\\d{10}|snapshot-[0-9a-f]+(\\.part)?|acknowledged|lock-[0-9a-f]+|' +
     '(lost|identity|cut|incarnation)-[\\d-]+)$',
@@ -99,7 +102,7 @@ export function writeLostPosition(folder: string, position: LogPosition | null):
 }
 
 /** A mark is an empty file `KIND-NUMBER-…`. A name is never half written. */
-type MarkKind = 'lost' | 'cut' | 'incarnation';
+type MarkKind = 'lost' | 'cut' | 'incarnation' | 'archived';
 
 async function markFiles(folder: string, kind: MarkKind): Promise<string[]> {
   const form = new RegExp(`^${kind}(-\\d+)+$`);

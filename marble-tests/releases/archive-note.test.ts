@@ -1,0 +1,98 @@
+/** A data folder with the note of an archive, in the hands of each release and each command. */
+import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, expect, it } from 'vitest';
+import {
+  cleanUp,
+  type Run,
+  stopAll,
+  temporaryFolder,
+  until,
+  untilReady,
+} from '../cluster/cluster.js';
+import { freeAddresses } from '../free-addresses.js';
+import { current, releasesWithApps, second, type Version } from './versions.js';
+
+afterEach(cleanUp);
+
+const alarm = 'has not found its earlier archive';
+
+/** A stopped node that has archived the key `color`. */
+async function archivedNode() {
+  const root = temporaryFolder();
+  const [data, archive] = [join(root, 'data'), join(root, 'archive')];
+  const [address = ''] = await freeAddresses(1);
+  const ask = (...args: string[]) => current.rxraft(...args, '--nodes', address);
+  const start = async (version: Version, ...flags: string[]): Promise<Run> => {
+    const own = ['--id', 'a', '--alone', '--data', data, '--listen', address];
+    const run = version.start(['node', ...own, ...flags]);
+    await untilReady([address]);
+    return run;
+  };
+  /** Returns what the node has logged. A stop waits for the archive. */
+  const runOnce = async (...flags: string[]): Promise<string> => {
+    const run = await start(current, '--archive', archive, ...flags);
+    await ask('put', 'color', 'blue');
+    const reached = /reaches revision [1-9]\d* \(up to date/;
+    await until('the archive', async () => reached.test(await ask('status')));
+    await stopAll([run]);
+    return run.output;
+  };
+  expect(await runOnce()).not.toContain(alarm);
+  expect(readdirSync(data).join()).toContain('archived-');
+  return { root, data, archive, address, ask, start, runOnce };
+}
+
+it.each(releasesWithApps)(
+  '$number runs on the folder, recovers it, and keeps the note',
+  async (release) => {
+    const { data, archive, ask, start, runOnce } = await archivedNode();
+    const run = await start(release);
+    expect(await ask('get', 'color')).toContain('blue');
+    await stopAll([run]);
+    rmSync(archive, { recursive: true });
+    expect(await runOnce()).toContain(alarm);
+
+    await release.rxraft('recover', '--data', data, '--cluster', 'second', '--yes');
+    await start(release, '--cluster', 'second');
+    expect(await ask('get', 'color')).toContain('blue');
+  },
+);
+
+it('0.2, which reads no newer log, runs on its own folder with the note', async () => {
+  const { root, data, ask, start } = await archivedNode();
+  const newer = join(root, 'newer');
+  const note = readdirSync(data).find((name) => name.startsWith('archived-')) ?? '';
+  renameSync(data, newer);
+  const run = await start(second);
+  await ask('put', 'color', 'red');
+  await stopAll([run]);
+  cpSync(join(newer, note), join(data, note));
+  await start(second);
+  expect(await ask('get', 'color')).toContain('red');
+});
+
+it('raises the alarm in the log, the status and the metrics of each start', async () => {
+  const { root, archive, address, ask, start, runOnce } = await archivedNode();
+  renameSync(archive, join(root, 'disk'));
+  expect(await runOnce()).toContain(alarm);
+  const run = await start(current, '--archive', archive);
+  await run.waitForOutput(new RegExp(alarm));
+  expect((await ask('status')).replace(/\s+/g, ' ')).toMatch(new RegExp(`^a ${alarm}.*, 1 gap`));
+  const metrics = await (await fetch(`http://${address}/metrics`)).text();
+  expect(metrics).toContain('\nrxraft_warning{kind="archive"} 1\n');
+  expect(metrics).toContain('\nrxraft_archive_gaps 1\n');
+});
+
+it.each(['recover', 'restore'])('raises no alarm after %s', async (command) => {
+  const { root, data, archive, runOnce } = await archivedNode();
+  const flags = ['--data', data, '--cluster', 'second'];
+  rmSync(archive, { recursive: true });
+  if (command === 'recover') await current.rxraft('recover', ...flags, '--yes');
+  else {
+    renameSync(data, join(root, 'old'));
+    await current.rxraft('restore', join(root, 'old'), ...flags, '--id', 'a');
+  }
+  expect(await runOnce('--cluster', 'second')).not.toContain(alarm);
+  expect(readdirSync(data).filter((name) => name.startsWith('archived-'))).toHaveLength(1);
+});
