@@ -30,7 +30,9 @@ import type { Draft } from './draft.js';
 const maxAge = { outcome: 6, sending: 2 };
 
 const recordsPerStep = 1000;
-const ranges = [ownKeys.requests, ownKeys.attempts].map((prefix) => withPrefix(prefix));
+/** Each of these records can name a user. Nodes read the last one only when it is written. */
+const prefixes = [ownKeys.requests, ownKeys.attempts, ownKeys.disconnect];
+const ranges = prefixes.map((prefix) => withPrefix(prefix));
 
 export function expireOutcomes(
   state: AppState,
