@@ -41,20 +41,23 @@ const nodeProgram = `import { hurry } from './clock.js';
       customers: table(Customer, { indexes: { byEmail: { unique: ['email'] } } }),
       mailing: table(z.string()),
     };
-    const { app, command, task, trigger } = defineApp({ user: z.object({ id: z.string() }), tables });
+    const user = z.object({ id: z.string() });
+    const { app, command, task, trigger } = defineApp({ user, tables });
+    const generateId = ({ model }) => (model === 'user' ? 'u7' : crypto.randomUUID());
     const login = defineLogin({
       secret: 'a secret that only this test uses, 0123456789',
       baseURL: 'http://127.0.0.1',
       emailAndPassword: { enabled: true },
-      advanced: { database: { generateId: ({ model }) => (model === 'user' ? 'u7' : crypto.randomUUID()) } },
+      advanced: { database: { generateId } },
     });
     const node = startApp(login.addTo(app({
       onCustomer: trigger('customers', ({ db }, { key, after }) =>
         after ? db.mailing.set(key, after.email) : db.mailing.delete(key)),
       signUp: command(z.string(), ({ db, schedule }, email) => {
         db.customers.set(email, { email, notes: email.repeat(email === ann ? 500 : 5) });
-        if (email === ann || email === people[1]) schedule({ key: email, afterMs: 1e9 }, 'remind', email);
-        if (email === ann) for (const name of ['greet', 'bounce']) schedule({ key: email }, name, email);
+        const key = email;
+        if (key === ann || key === people[1]) schedule({ key, afterMs: 1e9 }, 'remind', email);
+        if (key === ann) for (const name of ['greet', 'bounce']) schedule({ key }, name, email);
         return email;
       }),
       refuse: command(z.string(), (_, email) => { throw new Refused('no', email); }),
@@ -196,7 +199,10 @@ export function testErasure(kinds: readonly Kind[], more: { readonly onDisk?: tr
 
   async function erase(kind: Kind, first: Machine): Promise<void> {
     if (kind === 'reducer') return first.act('erase');
-    if (kind === 'store') return void (await first.sh(deleteData.split('\n')[0]));
+    if (kind === 'store') {
+      await first.sh(deleteData.split('\n')[0]);
+      return;
+    }
     const timers = () => first.sh("rxraft list '$timers/' --values");
     await until('the tasks have ended', async () =>
       /^(?![^]*greet)[^]*failed/.test(await timers()),
