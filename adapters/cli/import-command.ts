@@ -46,6 +46,6 @@ export function addImportCommand(program: Command): void {
       if (flags.triggers) throw new UsageError('--triggers is for apps, and this is a store');
       if (args.length > 1) throw new UsageError('too many arguments: give one file');
       const options = { isMissingOnly: flags.missing, restFile: flags.rest };
-      await withStore(flags, (store) => runImport(new Import(store, options), file));
+      await withStore(flags, (store) => runImport(new Import(store, options), file, flags.rest));
     });
 }

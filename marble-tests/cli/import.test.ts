@@ -1,10 +1,14 @@
 /** What `import` makes of its input, and how keys and values are printed. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { expect, it, vi } from 'vitest';
 import { Import } from '../../adapters/cli/import/keys.js';
+import { runImport } from '../../adapters/cli/import/run.js';
 import { toText } from '../../adapters/cli/json.js';
 import { forTerminal } from '../../adapters/cli/output.js';
 import { OutcomeUnknown } from '../../adapters/errors.js';
+import { newFolder } from '../app/served.js';
 
 const good = '{"key":"é","value":"1"}';
 const put = { put: 'é', value: '1' };
@@ -70,4 +74,16 @@ it.each([
   ['\u001b\u009b\u{e0001}', '"\\u001b\\u009b\\udb40\\udc01"', '"\\u001b\\u009b\\udb40\\udc01"\n'],
 ])('prints text %# without control characters', (text, listed, got) => {
   expect([toText(text), forTerminal(Buffer.from(text))]).toEqual([listed, got]);
+});
+
+it('lets --rest replace no file with lines, unless that file is the input', async () => {
+  const folder = newFolder();
+  const [input, earlier, empty] = [join(folder, 'a'), join(folder, 'b'), join(folder, 'c')];
+  for (const file of [input, earlier, empty]) writeFileSync(file, file === empty ? '' : good);
+  const job = { summary: 'Done', notes: [], run: vi.fn(() => Promise.resolve()) };
+  await expect(runImport(job, input, earlier)).rejects.toThrow('give --rest a new file');
+  expect(job.run).not.toHaveBeenCalled();
+  for (const rest of [`${folder}/./a`, empty, join(folder, 'new')])
+    await runImport(job, input, rest);
+  expect(job.run).toHaveBeenCalledTimes(3);
 });

@@ -1,10 +1,12 @@
 /** Applies the schema of a table to a record of an operator. This runs code of the app. */
 import { errorMessage } from '../../errors.js';
 import type { Key } from '../../store/index.js';
+import { keyOf, revisionOf } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
+import { decodeRecord } from '../data/app-state.js';
 import { collisionsOf, entriesOf, requireShortLists } from '../data/entries.js';
 import type { TableLayout } from '../data/layout.js';
-import { keyOfText } from '../data/layout.js';
+import { keyOfText, textOfKey } from '../data/layout.js';
 import { copyOf, countPaths, isSameRow, withDefaults } from '../data/rows.js';
 import { InvalidRecord, UnknownFields } from '../data/unknown-fields.js';
 import { AppError, codes } from '../wire/errors.js';
@@ -72,14 +74,18 @@ export function importFaultOf({ state, table, key, record: given }: FoundRecord)
   }
 }
 
-/** Records that are older than a unique index can break it. An import takes the first of them. */
+/** Records that are older than a unique index can break it. An import keeps the first valid one. */
 function duplicateOf(state: AppState, table: TableLayout, id: Key, record: unknown): string | null {
   for (const index of table.indexes.filter((each) => state.indexes.duplicates.get(each))) {
     for (const entry of entriesOf(index, id, record)) {
       const same = collisionsOf(index, entry);
-      if (same === null || state.mapOf(same.start).count({ ...same, end: entry.key }) === 0)
-        continue;
-      return `another record has this ${index.fields.join(' and ')}`;
+      for (const rival of same ? state.mapOf(same.start).scan({ ...same, end: entry.key }) : []) {
+        const rivalId = keyOf(rival).slice(revisionOf(rival));
+        const other = decodeRecord(state.store.keys.get(table.prefix + rivalId));
+        if (importFaultOf({ state, table, key: textOfKey(rivalId), record: other }) !== null)
+          continue;
+        return `another record has this ${index.fields.join(' and ')}`;
+      }
     }
   }
   return null;

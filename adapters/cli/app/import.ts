@@ -84,7 +84,7 @@ export async function importRecords(
   const [table, file] = hasTable ? [first.replace(/\/$/, ''), second ?? '-'] : [undefined, first];
   const { keepUnknown: keepsUnknown, missing: isMissingOnly, rest: restFile, triggers } = flags;
   const options = { table, rows, keepsUnknown, isMissingOnly, restFile, triggers, tables };
-  await runImport(new RecordImport(client, options), file);
+  await runImport(new RecordImport(client, options), file, restFile);
 }
 
 export class RecordImport implements ImportJob {

@@ -7,10 +7,12 @@ import { InputError } from '../input.js';
 import { utf8Text } from './encoding.js';
 import type { Position } from './position.js';
 import type { RecordRoom } from './record-room.js';
-import { refuse } from './scalars.js';
+import { quoted, refuse } from './scalars.js';
 
-const [quote, backslash, colon, open, close, cr, lf] = Buffer.from('"\\:{}\r\n');
+const [quote, backslash, colon, comma, open, close, openList, closeList, cr, lf, space] =
+  Buffer.from('"\\:,{}[]\r\n ');
 const form = 'write one object for each row, on lines of their own or in one array';
+const noEnd = 'the row does not end: a brace or quote is missing';
 const tokens = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.e+-]*/gi;
 const marks = new Set('[]{},:');
 const mayBeInexact = /(?:^|[:,[])\s*-?(?:\d{16}|\d+[.e][\d.e+-]*\s*(?:[,}\]]|$))/i;
@@ -34,7 +36,7 @@ export async function* jsonRows(
   for await (const chunk of input) {
     for (const row of splitter.rowsOf(chunk)) yield row;
   }
-  splitter.end();
+  yield* splitter.end();
 }
 
 /** A number that `JSON.parse` might change, such as a long id or 1.50, becomes a Mongo decimal. */
@@ -81,15 +83,25 @@ function forEachField(text: string, visit: (name: string, from: number, to: numb
   });
 }
 
-/** Finds the end of each object by its braces. `JSON.parse` checks what is between them. */
+/**
+ * Finds the end of each object by its braces. `JSON.parse` checks what is between them. Outside of
+ * an array, a broken row ends where a line begins with a brace that can't be a part of it.
+ */
 class Splitter {
   private line = 1;
   private previous = 0;
   private depth = 0;
+  private openLists = 0;
   private fieldCount = 0;
   private isInArray = false;
   private isInString = false;
   private isEscaped = false;
+  /** Outside of strings, and without white space. */
+  private lastMark = 0;
+  /** Why the current row is no object. */
+  private fault: string | null = null;
+  /** A line within the current row begins with a brace, and so may be another row. */
+  private mayHaveRows = false;
   /** The parts of the current row from earlier chunks. */
   private readonly pieces: Buffer[] = [];
   private length = 0;
@@ -100,6 +112,10 @@ class Splitter {
     let start = 0;
     for (let at = 0; at < chunk.length; at += 1) {
       const byte = chunk[at] as number;
+      if (byte === open && this.depth > 0 && (this.previous === lf || this.previous === cr)) {
+        this.mayHaveRows = true;
+        if (!this.isInArray && !this.takesObject()) yield this.brokenRow(chunk.subarray(start, at));
+      }
       if (byte === cr || (byte === lf && this.previous !== cr)) this.line += 1;
       this.previous = byte;
       if (this.depth === 0) {
@@ -108,17 +124,31 @@ class Splitter {
       } else if (this.isInString) {
         this.isInString = this.isEscaped || byte !== quote;
         this.isEscaped = !this.isEscaped && byte === backslash;
-      } else if (byte === quote) this.isInString = true;
-      else if (byte === colon && this.depth === 1) this.fieldCount += 1;
-      else if (byte === open) this.depth += 1;
-      else if (byte === close && --this.depth === 0) yield this.row(chunk.subarray(start, at + 1));
+      } else if (this.fault === null && byte > (space as number)) {
+        this.lastMark = byte;
+        if (byte === quote) this.isInString = true;
+        else if (byte === colon && this.depth === 1) this.fieldCount += 1;
+        else if (byte === openList) this.openLists += 1;
+        else if (byte === closeList) this.openLists -= 1;
+        else if (byte === open) this.depth += 1;
+        else if (byte === close && --this.depth === 0)
+          yield this.row(chunk.subarray(start, at + 1));
+      }
     }
     if (this.depth > 0) this.keep(chunk.subarray(start));
   }
 
-  end(): void {
-    if (this.depth > 0) throw new InputError('the row does not end: a brace or quote is missing');
+  *end(): Generator<JsonRow> {
+    if (this.depth > 0 && (this.isInArray || this.mayHaveRows)) throw new InputError(noEnd);
     if (this.isInArray) throw new InputError('the array does not end: export the whole file again');
+    if (this.depth > 0) yield this.brokenRow(Buffer.alloc(0));
+  }
+
+  private takesObject(): boolean {
+    const { lastMark } = this;
+    return (
+      lastMark === colon || lastMark === openList || (lastMark === comma && this.openLists > 0)
+    );
   }
 
   private between(character: string): void {
@@ -129,7 +159,11 @@ class Splitter {
       return;
     }
     this.position.row = this.isInArray ? this.position.row + 1 : 0;
-    if (character !== '{') refuse(character, `does not begin an object: ${form}`);
+    this.fault =
+      character === '{' ? null : `${quoted(character)} does not begin an object: ${form}`;
+    if (this.fault !== null && this.isInArray) throw new InputError(this.fault);
+    this.lastMark = this.openLists = 0;
+    this.mayHaveRows = false;
     this.depth = 1;
     this.fieldCount = 0;
     this.length = 0;
@@ -140,6 +174,21 @@ class Splitter {
     this.length += piece.length;
     if (this.length > maxJsonBytes)
       throw new InputError(`it has over ${maxJsonBytes} bytes: ${form}`);
+  }
+
+  private brokenRow(last: Buffer): JsonRow {
+    this.keep(last);
+    this.position.lastLine = Math.max(this.position.line, this.line - 1);
+    const bytes = Buffer.concat(this.pieces.splice(0));
+    const fault = this.fault ?? noEnd;
+    this.depth = 0;
+    this.isInString = this.isEscaped = false;
+    return {
+      fields: () => {
+        throw new InputError(fault);
+      },
+      bytes: () => (bytes.at(-1) === lf ? bytes : Buffer.concat([bytes, Buffer.from('\n')])),
+    };
   }
 
   private row(last: Buffer): JsonRow {

@@ -48,7 +48,8 @@ export class PlainRows {
     for (const [name, type] of types) this.typed.set(name, this.shapeOf(name).withType(type));
     this.ignored = new Set(ignore);
     this.unseen = new Set([...this.ignored, ...this.typed.keys(), ...(rename?.keys() ?? [])]);
-    if (this.shapeOf(key).isUndeclared && !rename?.has(key)) this.ignored.add(key);
+    const isKept = rename?.has(key) || (this.typed.has(key) && (keepUnknown || this.shape.isLoose));
+    if (this.shape.field(key).isUndeclared && !isKept) this.ignored.add(key);
     // An ignored column is not the field of the same name.
     const isTyped = this.typed.has(key) || !this.ignored.has(key);
     this.keyShape = isTyped ? this.shapeOf(key) : new Shape({});
@@ -127,7 +128,7 @@ export class PlainRows {
     );
     const remedy = 'space the header like the rows, or put the text in quotes';
     for (const [name, cell] of cells.filter(([each]) => this.shapeOf(each).allowsText)) {
-      if (cell?.trim() && (isSpaced || hasTypedCell)) {
+      if (cell?.trim() && (isSpaced || hasTypedCell || name === this.flags.key)) {
         refuse(name, `begins with a space that may belong to the delimiter: ${remedy}`);
       }
       this.note('space', `${quoted(name)} keeps its leading space. If that is wrong, ${remedy}.`);

@@ -1,4 +1,7 @@
 /** Runs the import of a file, and prints its progress and its result. */
+import { realpath, stat } from 'node:fs/promises';
+import { isStandardOutput } from '../../server/output-file.js';
+import { UsageError } from '../input.js';
 import { openInput } from '../lines.js';
 import { printNote } from '../past/flags.js';
 import { withProgress } from '../progress.js';
@@ -11,7 +14,8 @@ export interface ImportJob {
   run(input: AsyncIterable<Buffer>): Promise<void>;
 }
 
-export async function runImport(job: ImportJob, file: string): Promise<void> {
+export async function runImport(job: ImportJob, file: string, restFile?: string): Promise<void> {
+  if (restFile !== undefined) await requireReplaceable(restFile, file);
   const isInPlace = process.stderr.isTTY && !(file === '-' && process.stdin.isTTY);
   try {
     await withProgress(job.run(openInput(file)), () => `${job.summary} so far`, isInPlace);
@@ -21,4 +25,12 @@ export async function runImport(job: ImportJob, file: string): Promise<void> {
     for (const line of job.notes) printNote(line);
   }
   printNote(`${job.summary}.`);
+}
+
+/** An earlier file may have lines that are still open, and corrections. */
+async function requireReplaceable(restFile: string, input: string): Promise<void> {
+  const found = isStandardOutput(restFile) ? null : await stat(restFile).catch(() => null);
+  if (!found?.isFile() || found.size === 0) return;
+  if ((await realpath(restFile)) === (await realpath(input).catch(() => null))) return;
+  throw new UsageError(`${restFile} exists, and is not the input: give --rest a new file`);
 }

@@ -60,13 +60,15 @@ export function numberOf(text: string): number {
   ) {
     return digits === digitsOf(number.toPrecision(100)) ? number : refuse(text, beyondIntegers);
   }
-  if (isPrintOf(number, digits)) return number;
+  if (digits === digitsOf(number.toPrecision(Math.min(digits.length, 100)))) return number;
+  // From 1e15 on, the cents of an amount are among the digits after the 17th. sqlite3 prints `.0`.
+  const mayLoseCents = exponent === undefined && Math.abs(number) >= 1e15 && !text.endsWith('.0');
+  if (!mayLoseCents && agreesIn17Digits(number, digits)) return number;
   return refuse(text, 'would be rounded: round it, or make the field a text');
 }
 
 /** Some programs print 17 or more digits of a double, and sqlite3 errs in those after the 17th. */
-function isPrintOf(number: number, digits: string): boolean {
-  if (digits === digitsOf(number.toPrecision(Math.min(digits.length, 100)))) return true;
+function agreesIn17Digits(number: number, digits: string): boolean {
   const first20 = (all: string): bigint => BigInt(all.slice(0, 20).padEnd(20, '0'));
   const error = first20(digits) - first20(digitsOf(number.toPrecision(20)));
   return -1000n < error && error < 1000n;

@@ -6,6 +6,7 @@ import { jsonSchemaOf } from '../../../adapters/app/model/json-schema.js';
 import { PlainRows } from '../../../adapters/cli/import/plain-rows.js';
 import { firstPosition } from '../../../adapters/cli/import/position.js';
 import { errorMessage } from '../../../adapters/errors.js';
+import { readRows } from './read.js';
 
 const schema = jsonSchemaOf(z.object({ n: z.number(), list: z.array(z.number()) }));
 
@@ -34,6 +35,9 @@ it.each([
   ['a repeated header', 'id,n\nid,n\n1,1', 'id,n\nid,n\n'],
   ['a row with spaces', 'id, n, t\n2,  x, "a,b"\n1, 1, a', 'id, n, t\n2,  x, "a,b"\n'],
   ['invalid JSON', '{"id":2,}\n{"id":1}', '{"id":2,}\n'],
+  ['a cut text', '{"id":2,"t":"a\\\n{"id":1}', '{"id":2,"t":"a\\\n'],
+  ['a cut row', '{"id":2,\r\n{"id":1}\r\n{"id":3,"n":1', '{"id":2,\r\n{"id":3,"n":1\n'],
+  ['a row without its end', '{"id":2\n{"id":1,"x":[\n{},\n{}],"y":\n{}}', '{"id":2\n'],
   ['a repeated field', '[{"id":2,"id":3},{"id":1}]', '{"id":2,"id":3}\n'],
   ['no key', '[{"n":2},{"id":1},{\n"n":3}]', '{"n":2}\n{\n"n":3}\n'],
 ])('goes on after %s, and a second run refuses the same', async (_, file, rest) => {
@@ -51,4 +55,26 @@ it('gives rows of another encoding so that the same --encoding reads them', asyn
   const first = await rescue(Buffer.from('id,n\n1,é', 'latin1'), 'windows-1252');
   expect(first.causes[0]).toContain('"é"');
   expect(await rescue(first.rest, 'windows-1252')).toEqual(first);
+});
+
+it('goes on after a line that is no object, but not where rows may be within a row', async () => {
+  const { keys, causes } = await rescue(Buffer.from('{"id":1}\nnull "a":{"id":3}\n{"id":2}'));
+  expect([keys, causes]).toEqual([['1', '2'], [expect.stringContaining('not begin an object')]]);
+  for (const file of ['{"id":\n{"id":1}\n', '[{"id":2,\n{"id":1}]']) {
+    await expect(rescue(Buffer.from(file))).rejects.toThrow('the row does not end');
+  }
+});
+
+it.each([
+  ['id,n\n8.0,1', '--types id=number', { 8: { n: 1 } }, ''],
+  ['id,n\n8.0,1', '--types id=number --keep-unknown', { 8: { id: 8, n: 1 } }, ''],
+  ['t,id\na, 7', '--ignore t', {}, 'begins with a space'],
+  ['id,n\n1,12345678901234567.89', '', {}, 'would be rounded'],
+  ['id,n\n1,1234567890123456.78', '', {}, 'would be rounded'],
+  ['id,n\n1,1234567890123456.75', '', { 1: { n: 1234567890123456.75 } }, ''],
+])('reads %j with "%s"', async (file, flags, records, said) => {
+  expect(await readRows(file, flags, schema)).toEqual({
+    records,
+    said: said && (expect.stringContaining(said) as string),
+  });
 });

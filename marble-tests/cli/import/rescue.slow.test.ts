@@ -247,6 +247,7 @@ it('exports with a warning exactly those records that an import refuses', async 
     invalid: { email: 'root@localhost' },
     second: { email: 'a@a.org' },
     unknown: { email: 'b@b.org', fax: 1 },
+    valid: { email: 'b@b.org' },
   };
   await first.load(
     Object.entries(records)
@@ -262,7 +263,7 @@ it('exports with a warning exactly those records that an import refuses', async 
   const refused = Array.from(said.matchAll(/^line \d+: customers\/(.*)/gm), ([, text]) => text);
   expect(named).toHaveLength(3);
   expect(await stricter.load(rows.map(lineOf).join(''))).toBe(
-    'Imported 0 records, and left 4 that existed',
+    'Imported 0 records, and left 5 that existed',
   );
   expect(refused).toEqual(named.map((each) => expect.stringContaining(each) as string));
 });
