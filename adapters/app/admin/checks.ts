@@ -33,7 +33,7 @@ export function checkedRecord(table: TableLayout, given: unknown, known: unknown
   throw new AppError(adminCodes.unknownField, text);
 }
 
-/** Whether `given` equals the stored record, as it is or after the schema. It may change `given`. */
+/** Whether `given` equals the stored record, as it is or after the schema, which may change it. */
 export function isStoredAs(table: TableLayout, given: unknown, stored: unknown): boolean {
   const row = withDefaults(table, stored);
   if (isSameRow(withDefaults(table, given), row)) return true;

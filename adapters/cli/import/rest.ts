@@ -66,7 +66,8 @@ export class Rest {
       await this.withFile(work);
     } catch (cause) {
       const last = lastLine();
-      const text = `${errorMessage(cause)}\n${refusals()}${summary()}${last ? `, up to ${last}` : ''}`;
+      const done = last === undefined ? summary() : `${summary()}, up to ${last}`;
+      const text = `${errorMessage(cause)}\n${refusals()}${done}`;
       if (!(cause instanceof OutcomeUnknown)) throw new InputError(`${text}.`, { cause });
       throw new OutcomeUnknown(`${text}, and maybe more. Import the file again.`, { cause });
     }
