@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import { appPart } from './app/part.js';
+import { archiveFilesPart } from './archive/files-part.js';
 import { archivePart } from './archive/part.js';
 import { boardPart } from './board/part.js';
 import { capacityPart } from './capacity/part.js';
@@ -53,6 +54,7 @@ export const parts: readonly Part[] = [
     relayPart,
     transfersPart,
     archivePart,
+    archiveFilesPart,
     capacityPart,
     importPart,
     triggersPart,

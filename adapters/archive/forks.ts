@@ -1,12 +1,13 @@
 /** A node that runs on a copy of a data folder has the same history, but other entries. */
 import type { LogIndex } from '../../lib/position.js';
+import { RangeCursor } from './ranges.js';
 import type { Entry, KeptLog, Source } from './source.js';
 import { ArchiveError } from './source.js';
 
 /** Compares the last file of each node with the others. Rejects with an ArchiveError. */
 export async function requireOneLog({ path, logs }: Source): Promise<void> {
   for (const log of logs.length > 1 ? logs : []) {
-    const index = log.ranges.at(-1)?.last ?? 0;
+    const index = log.lastEntry;
     const own = await entriesNear(log, index);
     for (const other of logs.filter((each) => each !== log)) {
       for (const [at, entry] of await entriesNear(other, index)) {
@@ -19,8 +20,8 @@ export async function requireOneLog({ path, logs }: Source): Promise<void> {
 }
 
 /** Those of the file with this index. A damaged one has none: a replay that needs it names it. */
-async function entriesNear({ ranges }: KeptLog, index: LogIndex): Promise<Map<LogIndex, Entry>> {
-  const range = ranges.find(({ first, last }) => first <= index && index <= last);
+async function entriesNear(log: KeptLog, index: LogIndex): Promise<Map<LogIndex, Entry>> {
+  const range = index > 0 ? await new RangeCursor(log).rangeWith(index) : undefined;
   const content = await range?.open().catch(() => undefined);
   const entries = new Map<LogIndex, Entry>();
   for await (const entry of content?.entries ?? []) entries.set(entry.position.index, entry);

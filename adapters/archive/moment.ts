@@ -1,6 +1,7 @@
 /** Moments of the past, and the revision that a time stands for. */
 import { revisionAt } from '../store/index.js';
-import type { EntryRange, Source, Span } from './source.js';
+import { RangeCursor, rangesFrom } from './ranges.js';
+import type { EntryRange, KeptLog, Source, Span } from './source.js';
 import { ArchiveError } from './source.js';
 import { stepsOf } from './steps.js';
 
@@ -26,28 +27,30 @@ export function describeSpan({ first, last }: Span): string {
   return `${revisions} (log entries ${first} to ${last})`;
 }
 
-/** The first write that is later than a time, or null. Warns if the clock went back after it. */
+/**
+ * The first write that is later than a time, or null. Warns if the clock went back after it. A clock
+ * can go back anywhere, so this reads the names of all ranges.
+ */
 export async function firstWriteAfter(
   { logs }: Source,
   time: number,
   warn: (text: string) => void,
 ): Promise<Point | null> {
-  const candidates = logs
-    .flatMap(({ ranges }) => {
-      const range = ranges.find(({ latest }) => latest > time);
-      return range ? { ranges, range } : [];
-    })
+  const found: Around[] = [];
+  for (const log of logs) found.push(await rangesAround(log, time));
+  const candidates = found
+    .flatMap(({ log, firstLater }) => (firstLater ? { log, range: firstLater } : []))
     .sort((a, b) => a.range.first - b.range.first);
   const start = candidates[0]?.range.first ?? 0;
   let fault: ArchiveError | undefined;
-  for (const { ranges, range } of candidates) {
+  for (const { log, range } of candidates) {
     // Another node stands in for a damaged file only if it has the same entries.
-    if (!ranges.some(({ first, last }) => first <= start && start <= last)) continue;
+    if ((await new RangeCursor(log).rangeWith(start)) === undefined) continue;
     try {
       const { later, earlierAgain } = await search(range, time);
-      const isEarlierAgain = ({ first, earliest }: EntryRange): boolean =>
-        first > range.last && earliest > 0 && earliest <= time;
-      const other = logs.flatMap((log) => log.ranges.filter(isEarlierAgain).at(-1) ?? [])[0];
+      const other = found
+        .flatMap(({ lastEarlier }) => lastEarlier ?? [])
+        .find(({ first }) => first > range.last);
       const again = other ? revisionAt(other.last) : earlierAgain;
       if (later !== null && again !== null) {
         warn(
@@ -63,6 +66,22 @@ export async function firstWriteAfter(
   }
   if (fault !== undefined) throw fault;
   return null;
+}
+
+/** The first range with a write after a time, and the last one with a write up to that time. */
+interface Around {
+  readonly log: KeptLog;
+  firstLater?: EntryRange;
+  lastEarlier?: EntryRange;
+}
+
+async function rangesAround(log: KeptLog, time: number): Promise<Around> {
+  const around: Around = { log };
+  for await (const range of rangesFrom(log, 0)) {
+    if (range.latest > time) around.firstLater ??= range;
+    if (range.earliest > 0 && range.earliest <= time) around.lastEarlier = range;
+  }
+  return around;
 }
 
 async function search(

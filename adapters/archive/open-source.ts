@@ -6,13 +6,14 @@ import { backupPieces, verifyBackup, withBackup } from '../server/backup.js';
 import { needsMigration } from '../storage/disk/first-release.js';
 import { storeFile } from '../storage/disk/folder.js';
 import { isIncidental } from '../storage/disk/system.js';
-import { basesOf, describeCoverage } from './stretches.js';
-import type { Listing, RangeFile } from './files.js';
+import { describeEnds } from './stretches.js';
+import type { Group, Listing } from './files.js';
 import { gapsOf, listGroup, listNode, namesIn } from './files.js';
 import { requireOneLog } from './forks.js';
 import { readRange } from './range-file.js';
-import type { Base, EntryRange, KeptLog, Source } from './source.js';
-import { ArchiveError } from './source.js';
+import { rangesFrom } from './ranges.js';
+import type { Base, KeptLog, RangeGroup, Source } from './source.js';
+import { ArchiveError, basesOf } from './source.js';
 import { openStoppedFolder } from './stopped-folder.js';
 
 type Warn = (text: string) => void;
@@ -33,14 +34,12 @@ export async function openSource(path: string, warn: Warn, takesAll = false): Pr
 async function lineOf(source: Source): Promise<string> {
   const path = basesOf(source).at(-1)?.path ?? '';
   const cluster = await withBackup(path, async ({ head }) => head.cluster).catch(() => '?');
-  return `\n  ${source.path} has ${describeCoverage(source)} of the cluster ${cluster}`;
+  return `\n  ${source.path} has ${describeEnds(source)} of the cluster ${cluster}`;
 }
 
 /** One source for each history. */
 export async function openSources(path: string, warn: Warn, takesAll = false): Promise<Source[]> {
-  const unreadable = (cause: unknown): never => {
-    throw new ArchiveError(path, `it can't be read: ${errorMessage(cause)}`, { cause });
-  };
+  const unreadable = unreadableAt(path);
   if (!(await stat(path).catch(unreadable)).isDirectory()) return [await openBackup(path)];
   const names = await namesIn(path).catch(unreadable);
   if (names.some((name) => storeFile.test(name)) || needsMigration(names)) {
@@ -49,7 +48,7 @@ export async function openSources(path: string, warn: Warn, takesAll = false): P
   const histories = new Map<string, KeptLog[]>();
   for (const listing of await nodesIn(path, 2).catch(unreadable)) {
     const history = listing.path === path ? path : dirname(listing.path);
-    const log = await logOf(listing).catch(unreadable);
+    const log = await logOf(listing);
     histories.set(history, [...(histories.get(history) ?? []), log]);
   }
   if (histories.size === 0) {
@@ -58,10 +57,17 @@ export async function openSources(path: string, warn: Warn, takesAll = false): P
   return Array.from(histories, ([history, logs]) => ({ kind: 'archive', path: history, logs }));
 }
 
+function unreadableAt(path: string): (cause: unknown) => never {
+  return (cause) => {
+    throw new ArchiveError(path, `it can't be read: ${errorMessage(cause)}`, { cause });
+  };
+}
+
 async function openBackup(path: string): Promise<Source> {
   const { index, time } = await withBackup(path, ({ head }) => Promise.resolve(head));
   const bases = [baseOf({ path, index, time: Date.parse(time) })];
-  return { kind: 'backup', path, logs: [{ path, bases, ranges: [], gaps: [] }] };
+  const log = { path, bases, groups: [], mayOverlap: false, lastEntry: 0, lastTime: 0, gaps: [] };
+  return { kind: 'backup', path, logs: [log] };
 }
 
 async function nodesIn(folder: string, depth: number): Promise<Listing[]> {
@@ -76,11 +82,26 @@ async function nodesIn(folder: string, depth: number): Promise<Listing[]> {
 }
 
 async function logOf(listing: Listing): Promise<KeptLog> {
-  const files: RangeFile[] = [];
-  for (const group of listing.groups) files.push(...(await listGroup(group)));
-  files.sort((a, b) => a.first - b.first);
-  const ranges = files.map((file): EntryRange => ({ ...file, open: () => readRange(file.path) }));
-  return { path: listing.path, bases: listing.bases.map(baseOf), ranges, gaps: gapsOf(listing) };
+  const { path, bases } = listing;
+  const groups = listing.groups.map(groupOf);
+  // A node that begins again writes a base that names no gap, and a group right after it.
+  const starts = new Set(groups.map(({ first }) => first - 1));
+  const mayOverlap = bases.slice(1).some(({ index, gap }) => gap === null && starts.has(index));
+  const from = mayOverlap ? (bases.at(-1)?.index ?? 0) + 1 : Infinity;
+  const end = { lastEntry: 0, lastTime: 0 };
+  for await (const { last, latest } of rangesFrom({ groups, mayOverlap }, from)) {
+    end.lastEntry = Math.max(end.lastEntry, last);
+    end.lastTime = latest || end.lastTime;
+  }
+  return { path, bases: bases.map(baseOf), groups, mayOverlap, ...end, gaps: gapsOf(listing) };
+}
+
+function groupOf(group: Group): RangeGroup {
+  const list: RangeGroup['list'] = async () => {
+    const files = await listGroup(group).catch(unreadableAt(group.path));
+    return files.map((file) => ({ ...file, open: () => readRange(file.path) }));
+  };
+  return { first: group.first, list };
 }
 
 function baseOf({ path, index, time }: Omit<Base, 'open'>): Base {

@@ -3,22 +3,17 @@ import { noop } from 'rxjs';
 import type { LogPosition } from '../../lib/position.js';
 import type { Store } from '../store/index.js';
 import { areKeysOfApp, revisionAt } from '../store/index.js';
-import {
-  basesOf,
-  describeCoverage,
-  holeAfter,
-  indexOf,
-  lastIndexOf,
-  stretchesOf,
-} from './stretches.js';
+import { holeAfter } from './holes.js';
+import { describeCoverage, indexOf, reachFrom, stretchesOf } from './stretches.js';
 import type { Moment, Point } from './moment.js';
 import { describeMoment, describePoint, firstWriteAfter } from './moment.js';
 import { openSource } from './open-source.js';
 import { withPrivateStore } from './private-state.js';
+import { firstRangeOf } from './ranges.js';
 import type { PastOptions } from './replay.js';
 import { isDamage, Replay } from './replay.js';
 import type { Base, Source } from './source.js';
-import { ArchiveError } from './source.js';
+import { ArchiveError, basesOf, lastIndexOf } from './source.js';
 
 export interface Past {
   readonly kind: Source['kind'];
@@ -60,7 +55,7 @@ export async function withPast<T>(
       kind: source.kind,
       cluster: replay.cluster,
       position: replay.position,
-      lastIndex: lastIndexOf(source),
+      lastIndex: lastIndexOf(source.logs),
       point: replay.point,
       isApp: areKeysOfApp(replay.store.keys),
       store: replay.store,
@@ -71,40 +66,44 @@ export async function withPast<T>(
 
 /** Rejects with an ArchiveError if no files lead to the moment. */
 export async function targetOf(source: Source, { at, onWarning }: PastOptions): Promise<Target> {
-  const end = revisionAt(lastIndexOf(source));
+  const end = revisionAt(lastIndexOf(source.logs));
   const next =
     at && 'time' in at ? await firstWriteAfter(source, at.time, onWarning ?? noop) : null;
   const revision = at && 'revision' in at ? at.revision : next ? next.revision - 1 : end;
-  const stretch = stretchesOf(source)
-    .filter(({ base }) => revisionAt(base.index) <= revision)
-    .at(-1);
-  if (stretch === undefined) {
-    const hasEntries = source.logs.some(
-      ({ ranges }) => (ranges[0]?.last ?? Infinity) <= indexOf(revision),
-    );
-    throw notCovered(
-      source,
-      at,
-      hasEntries ? 'the file base-… before it is missing' : 'it is before the first snapshot',
-    );
+  const base = basesUpTo(source, revision).at(-1);
+  if (base === undefined) {
+    const oldest = await Promise.all(source.logs.map(firstRangeOf));
+    const reason = oldest.some((range) => range !== undefined && range.last <= indexOf(revision))
+      ? 'the file base-… before it has expired or is missing'
+      : 'it is before the first snapshot';
+    throw await notCovered(source, at, reason);
   }
-  if (revision > end) throw notCovered(source, at, 'it is after the end');
-  if (revision <= revisionAt(stretch.last)) return { at, revision, next };
-  const advice = `For the data before that, give --at ${revisionAt(stretch.last)}`;
-  throw notCovered(source, at, `${holeAfter(source, stretch.last).text}. ${advice}`);
+  if (revision > end) throw await notCovered(source, at, 'it is after the end');
+  const { last } = await reachFrom(source, base.index, indexOf(revision));
+  if (revision <= revisionAt(last)) return { at, revision, next };
+  const advice = `For the data before that, give --at ${revisionAt(last)}`;
+  throw await notCovered(source, at, `${(await holeAfter(source, last)).text}. ${advice}`);
+}
+
+export function basesUpTo(source: Source, revision: number): Base[] {
+  return basesOf(source).filter(({ index }) => revisionAt(index) <= revision);
+}
+
+/** Whether the entries after an older base lead to this one. */
+async function isContinuation(source: Source, { index }: Base): Promise<boolean> {
+  const older = basesUpTo(source, revisionAt(index - 1)).at(-1);
+  return older !== undefined && (await reachFrom(source, older.index, index)).last >= index;
 }
 
 /** Begins with the newest base before the target, and tries older ones if that is not enough. */
 async function reach(replay: Replay, target: Target, warn: (text: string) => void): Promise<void> {
-  const isBefore = ({ index }: Base): boolean => revisionAt(index) <= target.revision;
-  const start =
-    stretchesOf(replay.source)
-      .filter(({ base }) => isBefore(base))
-      .at(-1)?.base.index ?? 0;
-  const bases = basesOf(replay.source).filter((base) => base.index >= start && isBefore(base));
+  const { source } = replay;
   const damages: Error[] = [];
   let doubt: Error | null = null;
-  for (const base of bases.reverse()) {
+  let newer: Base | undefined;
+  for (const base of basesUpTo(source, target.revision).reverse()) {
+    if (newer && base.index < newer.index && !(await isContinuation(source, newer))) break;
+    newer = base;
     try {
       await replay.load(base);
     } catch (error) {
@@ -120,9 +119,10 @@ async function reach(replay: Replay, target: Target, warn: (text: string) => voi
       }
       throw error;
     });
-    doubt = doubtOf(replay, base, target);
+    doubt = await doubtOf(replay, base, target);
     if (doubt === null) {
-      if (target.next !== null && replay.point.time === null && base.index === start && start > 0) {
+      const isDatedByBase = target.next !== null && replay.point.time === null && base.index > 0;
+      if (isDatedByBase && !(await isContinuation(source, base))) {
         const taken = describePoint({ ...replay.point, time: base.time });
         warn(`This is the snapshot of ${taken}. If its node's clock was behind, it is too new.`);
       }
@@ -134,7 +134,11 @@ async function reach(replay: Replay, target: Target, warn: (text: string) => voi
 }
 
 /** A time is covered if the last write is not later, and the next one is. Null: it is covered. */
-export function doubtOf(replay: Replay, base: Base, { at, next }: Target): ArchiveError | null {
+export async function doubtOf(
+  replay: Replay,
+  base: Base,
+  { at, next }: Target,
+): Promise<ArchiveError | null> {
   if (at === undefined || 'revision' in at) return null;
   const { source, point, firstTime } = replay;
   if (firstTime !== undefined && point.time === null) {
@@ -143,14 +147,12 @@ export function doubtOf(replay: Replay, base: Base, { at, next }: Target): Archi
   }
   const time = point.time ?? base.time;
   if (time > at.time) {
-    const before = stretchesOf(source)
-      .filter(({ last }) => last < base.index)
-      .at(-1);
+    const before = (await stretchesOf(source)).filter(({ last }) => last < base.index).at(-1);
     const first = next ? `the first write, ${describePoint(next)}` : 'the snapshot';
     return notCovered(
       source,
       at,
-      before ? holeAfter(source, before.last).text : `it is before ${first}`,
+      before ? (await holeAfter(source, before.last)).text : `it is before ${first}`,
     );
   }
   if (next !== null || time === at.time) return null;
@@ -158,8 +160,12 @@ export function doubtOf(replay: Replay, base: Base, { at, next }: Target): Archi
   return notCovered(source, at, `${text}. For that end, give --at ${point.revision}`);
 }
 
-function notCovered(source: Source, at: Moment | undefined, reason: string): ArchiveError {
+async function notCovered(
+  source: Source,
+  at: Moment | undefined,
+  reason: string,
+): Promise<ArchiveError> {
   const moment = at ? describeMoment(at) : 'the end';
-  const rest = `The ${source.kind} has ${describeCoverage(source)}`;
+  const rest = `The ${source.kind} has ${await describeCoverage(source)}`;
   return new ArchiveError(source.path, `${moment} is not covered: ${reason}.\n${rest}`);
 }

@@ -45,7 +45,7 @@ interface PackedRange {
 
 /** Packs the first entries between two indexes. Null: a snapshot has replaced them. */
 export async function packRange(
-  log: CommittedLog,
+  log: Pick<CommittedLog, 'read'>,
   [after, upTo]: readonly [LogIndex, LogIndex],
   link: Link,
 ): Promise<PackedRange | null> {

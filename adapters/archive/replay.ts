@@ -10,10 +10,12 @@ import { ReplicatedState } from '../replica/state/replicated-state.js';
 import { BackupError } from '../server/backup.js';
 import type { Store } from '../store/index.js';
 import { createStore, revisionAt } from '../store/index.js';
-import { holeAfter, indexOf } from './stretches.js';
+import { holeAfter, HoleError } from './holes.js';
+import { indexOf } from './stretches.js';
 import type { Moment, Point } from './moment.js';
 import { describePoint } from './moment.js';
 import { readingMachine } from './private-state.js';
+import { RangeCursor } from './ranges.js';
 import type { Base, Entry, EntryRange, KeptLog, OpenRange, Source } from './source.js';
 import { ArchiveError, UnknownData } from './source.js';
 import { stepsOf } from './steps.js';
@@ -37,6 +39,22 @@ export function isDamage(error: unknown): error is Error {
 /** A replay in memory is twice as fast, so only a larger state moves into the file. */
 export const replayLimits = { memoryBytes: 64 << 20 };
 
+/** How many damaged files a reader names. A disk can lose all files of a week. */
+export const maxNamed = 100;
+
+export interface Opened {
+  readonly log: KeptLog;
+  readonly range: EntryRange;
+  readonly checksum: string | undefined;
+}
+
+/** Throws an ArchiveError if a range follows another one of its log, but not in the chain. */
+export function requireChain(before: Opened | null, range: EntryRange, content: OpenRange): void {
+  if (before === null || before.range.last + 1 !== range.first) return;
+  if ((content.previous ?? before.checksum) === before.checksum) return;
+  throw new ArchiveError(range.path, `its checksum does not continue ${before.range.path}`);
+}
+
 export class Replay {
   store: Store;
   /** The commits of whichever store has the state. */
@@ -51,7 +69,9 @@ export class Replay {
   firstTime: number | null | undefined;
   /** Runs after each entry. */
   onEntry: (() => Promise<void>) | undefined;
-  private opened: { log: KeptLog; range: EntryRange; checksum: string | undefined } | null = null;
+  private opened: Opened | null = null;
+  private readonly cursors: readonly RangeCursor[];
+  private replacedFiles = 0;
   private readonly pace = new Pace(50);
 
   constructor(
@@ -59,6 +79,7 @@ export class Replay {
     private readonly largeStore: Store,
     private readonly options: PastOptions,
   ) {
+    this.cursors = source.logs.map((log) => new RangeCursor(log));
     this.store = largeStore.file ? createStore({}) : largeStore;
     this.commit$ = merge(this.store.commit$, largeStore.file ? largeStore.commit$ : EMPTY);
     this.state = new ReplicatedState(readingMachine(this.store));
@@ -117,33 +138,38 @@ export class Replay {
     const { source, opened } = this;
     const next = this.position.index + 1;
     const faults: Error[] = [];
-    for (const log of new Set([...(opened ? [opened.log] : []), ...source.logs])) {
-      const range = rangeWith(log, next);
-      if (range === undefined) continue;
+    const same = this.cursors.filter(({ log }) => log === opened?.log);
+    for (const cursor of new Set([...same, ...this.cursors])) {
+      const { log } = cursor;
       try {
+        const range = await cursor.rangeWith(next);
+        if (range === undefined) continue;
         const content = await range.open();
         this.requireLink(log, range, content);
         this.opened = { log, range, checksum: content.checksum };
-        for (const { message } of faults)
-          this.options.onWarning?.(`${message}. Read ${range.path}`);
+        for (const { message } of faults) this.warnOfReplaced(`${message}. Read ${range.path}`);
         return content;
       } catch (error) {
         if (!isDamage(error)) throw error;
         faults.push(error);
       }
     }
-    throw faults[0] ?? new ArchiveError(source.path, holeAfter(source, next - 1).text);
+    throw faults[0] ?? new HoleError(source.path, await holeAfter(source, next - 1));
   }
 
-  private requireLink(log: KeptLog, range: EntryRange, { history, previous }: OpenRange): void {
-    const { opened } = this;
+  private warnOfReplaced(text: string): void {
+    this.replacedFiles += 1;
+    if (this.replacedFiles > maxNamed + 1) return;
+    const last = 'More files are damaged: rxraft verify counts them.';
+    this.options.onWarning?.(this.replacedFiles > maxNamed ? last : text);
+  }
+
+  private requireLink(log: KeptLog, range: EntryRange, content: OpenRange): void {
+    const { history } = content;
     if (history !== undefined && history !== (this.state.notes.get(historyNote) ?? history)) {
       throw new ArchiveError(range.path, 'the file belongs to another history than those before');
     }
-    const follows = opened?.log === log && opened.range.last + 1 === range.first;
-    if (follows && (previous ?? opened.checksum) !== opened.checksum) {
-      throw new ArchiveError(range.path, `its checksum does not continue ${opened.range.path}`);
-    }
+    if (this.opened?.log === log) requireChain(this.opened, range, content);
   }
 
   private apply(next: Entry, upTo: number): void {
@@ -185,15 +211,4 @@ export class Replay {
     await this.pace.pause();
     this.options.signal?.throwIfAborted();
   }
-}
-
-function rangeWith({ ranges }: KeptLog, index: number): EntryRange | undefined {
-  let [low, high] = [0, ranges.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((ranges[middle] as EntryRange).first <= index) low = middle + 1;
-    else high = middle;
-  }
-  const range = ranges[low - 1];
-  return range !== undefined && index <= range.last ? range : undefined;
 }

@@ -35,9 +35,22 @@ export interface Source {
 export interface KeptLog {
   readonly path: string;
   readonly bases: readonly Base[];
-  readonly ranges: readonly EntryRange[];
+  /** See `ranges.ts`: a week can have 600,000 ranges, so no reader lists them all at once. */
+  readonly groups: readonly RangeGroup[];
+  /** A copy has overlapping groups if the node has lost its folder, and has begun it again. */
+  readonly mayOverlap: boolean;
+  /** The end of the ranges, and the time of the last write near it. 0: there is none. */
+  readonly lastEntry: LogIndex;
+  readonly lastTime: number;
   /** The entries that the node could not keep. */
   readonly gaps: readonly Span[];
+}
+
+export interface RangeGroup {
+  /** None of its ranges begins earlier. */
+  readonly first: LogIndex;
+  /** The list may be empty. Rejects with an ArchiveError. */
+  list(): Promise<readonly EntryRange[]>;
 }
 
 export interface Span {
@@ -70,4 +83,12 @@ export interface OpenRange {
   readonly checksum?: string;
   readonly previous?: string | null;
   readonly history?: string;
+}
+
+export function basesOf({ logs }: Source): Base[] {
+  return logs.flatMap(({ bases }) => bases).sort((a, b) => a.index - b.index);
+}
+
+export function lastIndexOf(logs: readonly KeptLog[]): LogIndex {
+  return Math.max(...logs.flatMap(({ bases, lastEntry }) => [bases.at(-1)?.index ?? 0, lastEntry]));
 }

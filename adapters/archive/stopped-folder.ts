@@ -71,12 +71,10 @@ async function readFolder(folder: string, warn: Warn, takesAll: boolean): Promis
     latest: Infinity,
     open: async () => ({ entries: withArchiveErrors(folder, streamEntries(committed, reader)) }),
   };
-  const ranges = committed.length > 0 ? [range] : [];
-  return {
-    kind: 'folder',
-    path: folder,
-    logs: [{ path: folder, bases: [base], ranges, gaps: [] }],
-  };
+  const groups = committed.length > 0 ? [{ first: range.first, list: async () => [range] }] : [];
+  const end = { lastEntry: committed.length > 0 ? last : 0, lastTime: 0 };
+  const log = { path: folder, bases: [base], groups, mayOverlap: false, ...end, gaps: [] };
+  return { kind: 'folder', path: folder, logs: [log] };
 }
 
 /** The stored index lags after a crash. The only voter commits an entry by storing it. */

@@ -1,79 +1,75 @@
 /** Which moments a source has, as far as the names of its files tell. */
 import type { LogIndex } from '../../lib/position.js';
 import { positionAfter, revisionAt } from '../store/index.js';
-import { describePoint, describeSpan } from './moment.js';
-import type { Base, EntryRange, Source, Span } from './source.js';
+import { describePoint } from './moment.js';
+import { RangeCursor } from './ranges.js';
+import type { Base, EntryRange, Source } from './source.js';
+import { basesOf, lastIndexOf } from './source.js';
 
-/** The states from a base up to the entry `last`. */
-interface Stretch {
-  readonly base: Base;
+/** How far the ranges lead without a hole. */
+interface Reach {
   last: LogIndex;
-  /** The times of its first and last write, or 0. */
+  /** The times of the first and the last write, or 0. */
   earliest: number;
   latest: number;
 }
 
+/** The states from a base up to the entry `last`. */
+interface Stretch extends Reach {
+  readonly base: Base;
+}
+
 const maxDescribed = 10;
+const noBase = 'no base: each file base-… has expired or is missing';
 
 export function indexOf(revision: number): LogIndex {
   return positionAfter(revision - 1).from;
 }
 
-export function basesOf({ logs }: Source): Base[] {
-  return logs.flatMap(({ bases }) => bases).sort((a, b) => a.index - b.index);
+/** Follows the ranges of all nodes after an entry, until a hole or until one has `upTo`. */
+export async function reachFrom({ logs }: Source, from: LogIndex, upTo: LogIndex): Promise<Reach> {
+  const cursors = logs.map((log) => new RangeCursor(log));
+  const reach = { last: from, earliest: 0, latest: 0 };
+  while (reach.last < upTo) {
+    let range: EntryRange | undefined;
+    for (const cursor of cursors) range ??= await cursor.rangeWith(reach.last + 1);
+    if (range === undefined) break;
+    reach.last = range.last;
+    reach.earliest ||= range.earliest;
+    if (range.earliest > 0) reach.latest = range.latest;
+  }
+  return reach;
 }
 
-export function lastIndexOf({ logs }: Source): LogIndex {
-  const ends = logs.flatMap(({ bases, ranges }) => [bases.at(-1)?.index, ranges.at(-1)?.last]);
-  return Math.max(...ends.map((index) => index ?? 0));
-}
-
-export function stretchesOf(source: Source): Stretch[] {
-  const ranges = source.logs.flatMap((log) => log.ranges).sort((a, b) => a.first - b.first);
+/** Lists all groups, so it is only for errors. */
+export async function stretchesOf(source: Source): Promise<Stretch[]> {
   const stretches: Stretch[] = [];
-  let next = 0;
   for (const base of basesOf(source)) {
     if (base.index <= (stretches.at(-1)?.last ?? -1)) continue;
-    const stretch = { base, last: base.index, earliest: 0, latest: 0 };
-    for (; (ranges[next]?.first ?? Infinity) <= stretch.last + 1; next += 1) {
-      const { last, earliest, latest } = ranges[next] as EntryRange;
-      if (last <= stretch.last) continue;
-      stretch.last = last;
-      stretch.earliest ||= earliest;
-      if (earliest > 0) stretch.latest = latest;
-    }
-    stretches.push(stretch);
+    stretches.push({ base, ...(await reachFrom(source, base.index, Infinity)) });
   }
   return stretches;
 }
 
-export function describeCoverage(source: Source): string {
-  const stretches = stretchesOf(source);
-  const texts = stretches.slice(-maxDescribed).map(({ base, last, earliest, latest }) => {
-    const time = Math.min(base.time, earliest || Infinity);
-    const from = { revision: revisionAt(base.index), time: time < Infinity ? time : null };
-    if (last === base.index) return `only ${describePoint(from)}`;
-    const to = { revision: revisionAt(last), time: latest || null };
-    return `${describePoint(from)} to ${describePoint(to)}`;
-  });
+export async function describeCoverage(source: Source): Promise<string> {
+  const stretches = await stretchesOf(source);
+  const texts = stretches.slice(-maxDescribed).map(describeStretch);
   if (stretches.length > maxDescribed) texts.unshift('older parts');
-  return texts.join(', and ') || 'no base: a file base-… is missing';
+  return texts.join(', and ') || noBase;
 }
 
-/** What is missing after an entry that no range follows. `isGap`: a node has named it. */
-export function holeAfter({ logs }: Source, index: LogIndex): { text: string; isGap: boolean } {
-  const gap = logs
-    .flatMap(({ gaps }) => gaps)
-    .find(({ first, last }) => first <= index + 1 && index < last);
-  const ends = logs.flatMap(({ ranges, bases, gaps }) => [
-    ...[ranges, gaps].map(
-      (spans) => (spans.find(({ first }) => first > index + 1)?.first ?? Infinity) - 1,
-    ),
-    bases.find((base) => base.index > index)?.index ?? Infinity,
-  ]);
-  const span: Span = { first: index + 1, last: Math.min(...ends) };
-  if (gap) return { text: `there is a gap of ${describeSpan(span)}`, isGap: true };
-  const before = logs.flatMap(({ ranges }) => ranges.find(({ last }) => last === index) ?? [])[0];
-  const place = before ? ` after ${before.path}` : '';
-  return { text: `the file with ${describeSpan(span)} is missing${place}`, isGap: false };
+/** The oldest base and the last entry. It lists no group, and so ignores holes. */
+export function describeEnds(source: Source): string {
+  const [base] = basesOf(source);
+  if (base === undefined) return noBase;
+  const latest = Math.max(...source.logs.map(({ lastTime }) => lastTime));
+  return describeStretch({ base, last: lastIndexOf(source.logs), earliest: 0, latest });
+}
+
+function describeStretch({ base, last, earliest, latest }: Stretch): string {
+  const time = Math.min(base.time, earliest || Infinity);
+  const from = { revision: revisionAt(base.index), time: time < Infinity ? time : null };
+  if (last === base.index) return `only ${describePoint(from)}`;
+  const to = { revision: revisionAt(last), time: latest || null };
+  return `${describePoint(from)} to ${describePoint(to)}`;
 }

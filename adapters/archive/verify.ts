@@ -1,23 +1,36 @@
 /** Checks every file of a source, and that its entries lead from each base to the next. */
 import { noop } from 'rxjs';
+import type { LogIndex } from '../../lib/position.js';
 import { Pace } from '../replica/index.js';
 import type { Store } from '../store/index.js';
 import { revisionAt } from '../store/index.js';
-import { holeAfter, lastIndexOf, stretchesOf } from './stretches.js';
+import { holeAfter, HoleError, holesBetween, startOf } from './holes.js';
 import type { Point } from './moment.js';
+import { describePoint } from './moment.js';
 import { openSource, openSources } from './open-source.js';
 import { withPrivateStore } from './private-state.js';
-import type { PastOptions } from './replay.js';
-import { isDamage, Replay } from './replay.js';
-import type { KeptLog, Source } from './source.js';
+import { firstRangeOf, rangesFrom } from './ranges.js';
+import type { Opened, PastOptions } from './replay.js';
+import { isDamage, maxNamed, Replay, requireChain } from './replay.js';
+import type { EntryRange, KeptLog, Source } from './source.js';
+import { basesOf, lastIndexOf } from './source.js';
+import { describeEnds, reachFrom } from './stretches.js';
 
+/** Each list has at most `maxNamed` items, and then a text that counts the others. */
 export interface Verification {
   readonly path: string;
-  readonly covered: { from: Point; to: Point }[];
+  readonly covered: Covered[];
+  /** What retention or a rule of a bucket has removed. */
+  readonly notes: string[];
   /** The node has named these. */
   readonly gaps: string[];
   /** Missing and damaged files. */
   readonly faults: string[];
+}
+
+interface Covered {
+  readonly from: Point;
+  readonly to: Point;
 }
 
 /** A check begins again if the node has deleted its oldest files meanwhile. */
@@ -26,74 +39,118 @@ const maxRepeats = 3;
 /** Resolves with a report for each history and node. */
 export async function verifySource(from: string, options: PastOptions): Promise<Verification[]> {
   const reports: Verification[] = [];
-  for (const { kind, logs } of await openSources(from, options.onWarning ?? noop)) {
-    for (const log of logs) {
-      reports.push(await verifyLog(kind, log, options, maxRepeats));
+  const sources = await openSources(from, options.onWarning ?? noop);
+  for (const source of sources) {
+    const others = sources.filter((each) => each !== source);
+    for (const log of source.logs) {
+      reports.push(await verifyLog(log, source, others, options, maxRepeats));
     }
   }
   return reports;
 }
 
 async function verifyLog(
-  kind: Source['kind'],
   log: KeptLog,
+  history: Source,
+  others: readonly Source[],
   options: PastOptions,
   repeats: number,
 ): Promise<Verification> {
-  const source = { kind, path: log.path, logs: [log] };
-  const report: Verification = { path: log.path, covered: [], gaps: [], faults: [] };
-  findHoles(source, log, report);
-  for (const [at, range] of log.ranges.entries()) {
-    options.signal?.throwIfAborted();
-    options.onProgress?.(`Checking file ${at + 1} of ${log.ranges.length}`);
-    await succeeds(range.open(), report);
+  const { path } = log;
+  const [gaps, faults] = [new Findings(), new Findings()];
+  const oldest = await firstRangeOf(log);
+  // All bases of an old history expire before its last entries do.
+  const successor = others.find((other) => basesOf(other).some(({ time }) => time > log.lastTime));
+  const start = (await startOf(history, log)) ?? (successor ? Infinity : null);
+  if (start === null) faults.add(`${oldest?.path ?? path}: the file base-… before it is missing`);
+  const covered = await withPrivateStore((store) =>
+    replayAll(new Replay({ ...history, path, logs: [log] }, store, options), log, faults),
+  );
+  await checkRanges(log, start, { gap: gaps, fault: faults }, options);
+  if (history.kind === 'archive' && faults.texts.length > 0 && repeats > 0) {
+    const [now = log] = (await openSource(path, noop)).logs;
+    const isPruned =
+      now.bases[0]?.path !== log.bases[0]?.path || (await firstRangeOf(now))?.path !== oldest?.path;
+    if (isPruned) return verifyLog(now, history, others, options, repeats - 1);
   }
-  await withPrivateStore((store) => replayAll(new Replay(source, store, options), log, report));
-  if (kind === 'archive' && report.faults.length > 0 && repeats > 0) {
-    const [current = log] = (await openSource(log.path, noop)).logs;
-    const isPruned = current.ranges[0]?.path !== log.ranges[0]?.path;
-    if (isPruned) return verifyLog(kind, current, options, repeats - 1);
+  const notes: string[] = [];
+  const isWhole = start === log.bases[0]?.index && (oldest?.last ?? start) >= start;
+  if (start !== null && !isWhole) {
+    const rest = basesOf(history).length > 0 ? history : (successor ?? history);
+    notes.push(describeExpiry(covered, start, rest));
   }
-  return { ...report, faults: [...new Set(report.faults)] };
+  notes.push(...(await notesOnEnd(log, history)));
+  if (covered.length > maxNamed) notes.push(`it covers ${covered.length - maxNamed} older parts`);
+  return { path, covered: covered.slice(-maxNamed), notes, gaps: gaps.texts, faults: faults.texts };
 }
 
-function findHoles(source: Source, { path, bases, ranges }: KeptLog, report: Verification): void {
-  const [base, range] = [bases[0], ranges[0]];
-  if (base === undefined || (range !== undefined && range.last < base.index)) {
-    const doubt = base ? ', or the node has not finished deleting old files' : '';
-    report.faults.push(`${range?.path ?? path}: the file base-… before it is missing${doubt}`);
+function describeExpiry(covered: readonly Covered[], start: LogIndex, rest: Source): string {
+  const first = covered.find(({ to }) => to.revision >= revisionAt(start));
+  const last = covered.at(-1);
+  if (first === undefined || last === undefined) {
+    return `its files have expired in part or in full. ${rest.path} has ${describeEnds(rest)}`;
   }
-  const spans = [
-    ...ranges.map(({ first, last }) => ({ after: first - 1, last })),
-    ...bases.map(({ index }) => ({ after: index, last: index })),
-  ].sort((a, b) => a.after - b.after);
-  let end = spans[0]?.last ?? 0;
-  for (const { after, last } of spans) {
-    if (after > end) {
-      const { text, isGap } = holeAfter(source, end);
-      (isGap ? report.gaps : report.faults).push(text);
+  const range = `${describePoint(first.from)} to ${describePoint(last.to)}`;
+  return `older files have expired or were deleted. It still covers ${range}`;
+}
+
+/** The subfolder of a lost node stays, while the other nodes delete the files that followed it. */
+async function notesOnEnd(log: KeptLog, history: Source): Promise<string[]> {
+  const last = lastIndexOf([log]);
+  if (log.bases.length === 0 || last >= lastIndexOf(history.logs)) return [];
+  if ((await reachFrom(history, last, last + 1)).last > last) return [];
+  const { kind, text } = await holeAfter(history, last);
+  const advice = 'If the node was removed, you can delete its subfolder';
+  return kind === 'expired' ? [`no other node continues it: ${text}. ${advice}`] : [];
+}
+
+/** Opens each range, also those that no replay reaches, and finds the holes between them. */
+async function checkRanges(
+  log: KeptLog,
+  start: LogIndex | null,
+  findings: Record<'gap' | 'fault', Findings>,
+  { signal, onProgress }: PastOptions,
+): Promise<void> {
+  let furthest: EntryRange | undefined;
+  let opened: Opened | null = null;
+  let count = 0;
+  const findHolesBefore = (range: EntryRange | undefined): void => {
+    for (const { kind, text } of holesBetween(log, start, [furthest, range])) {
+      if (kind !== 'expired') findings[kind].add(text);
     }
-    end = Math.max(end, last);
+  };
+  for await (const range of rangesFrom(log, 0)) {
+    signal?.throwIfAborted();
+    count += 1;
+    onProgress?.(`Checking file ${count}, at log entry ${range.first} of ${log.lastEntry}`);
+    findHolesBefore(range);
+    if (range.last > (furthest?.last ?? 0)) furthest = range;
+    await succeeds(findings.fault, async () => {
+      const content = await range.open();
+      const before = opened;
+      opened = { log, range, checksum: content.checksum };
+      if (!log.mayOverlap) requireChain(before, range, content);
+    });
   }
+  findHolesBefore(undefined);
 }
 
-async function replayAll(replay: Replay, { bases }: KeptLog, report: Verification): Promise<void> {
-  const { source } = replay;
-  const stretches = stretchesOf(source);
-  for (const [at, base] of bases.entries()) {
-    const isReached = report.covered.length > 0 && replay.position.index === base.index;
+async function replayAll(replay: Replay, log: KeptLog, faults: Findings): Promise<Covered[]> {
+  const covered: Covered[] = [];
+  for (const [at, base] of log.bases.entries()) {
+    const isReached = covered.length > 0 && replay.position.index === base.index;
     const expected = isReached ? await checksumOf(replay.store) : null;
-    const isLoaded = await succeeds(replay.load(base), report);
+    const isLoaded = await succeeds(faults, () => replay.load(base));
     if (!isLoaded && !isReached) continue;
     if (isLoaded && isReached && expected !== (await checksumOf(replay.store))) {
-      report.faults.push(`${base.path}: it differs from the result of the entries before it`);
+      faults.add(`${base.path}: it differs from the result of the entries before it`);
     }
     const { revision } = replay.point;
-    const end = stretches.find(({ last }) => last >= base.index)?.last ?? lastIndexOf(source);
-    await succeeds(replay.advance(revisionAt(Math.min(end, bases[at + 1]?.index ?? end))), report);
-    const earlier = isReached ? report.covered.pop() : undefined;
+    const end = log.bases[at + 1]?.index ?? lastIndexOf([log]);
+    await succeeds(faults, () => replay.advance(revisionAt(end)));
+    const earlier = isReached ? covered.pop() : undefined;
     const time = Math.min(base.time, replay.firstTime ?? Infinity);
-    report.covered.push({
+    covered.push({
       from: earlier?.from ?? { revision, time: time < Infinity ? time : null },
       to: {
         revision: revisionAt(replay.position.index),
@@ -101,15 +158,17 @@ async function replayAll(replay: Replay, { bases }: KeptLog, report: Verificatio
       },
     });
   }
+  return covered;
 }
 
-async function succeeds(work: Promise<unknown>, { faults }: Verification): Promise<boolean> {
+/** Notes a damaged file. `checkRanges` notes the holes. */
+async function succeeds(faults: Findings, work: () => Promise<unknown>): Promise<boolean> {
   try {
-    await work;
+    await work();
     return true;
   } catch (error) {
     if (!isDamage(error)) throw error;
-    faults.push(error.message);
+    if (!(error instanceof HoleError)) faults.add(error.message);
     return false;
   }
 }
@@ -119,4 +178,19 @@ async function checksumOf(store: Store): Promise<number | null> {
   let last: number | null = null;
   for (last of store.checksums()) if (pace.isDue) await pace.pause();
   return last;
+}
+
+/** Keeps the first different texts, and counts the others. */
+class Findings {
+  private readonly named = new Set<string>();
+  private others = 0;
+
+  get texts(): string[] {
+    return [...this.named, ...(this.others > 0 ? [`and ${this.others} more`] : [])];
+  }
+
+  add(text: string): void {
+    if (this.named.size < maxNamed) this.named.add(text);
+    else if (!this.named.has(text)) this.others += 1;
+  }
 }

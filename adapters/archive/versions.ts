@@ -1,11 +1,11 @@
 /** All versions of one key. */
 import { noop } from 'rxjs';
 import type { Key } from '../store/index.js';
-import { areKeysOfApp, revisionAt, revisionOf, valueOf } from '../store/index.js';
-import { basesOf, holeAfter, stretchesOf } from './stretches.js';
+import { areKeysOfApp, revisionOf, valueOf } from '../store/index.js';
+import { HoleError } from './holes.js';
 import type { Point } from './moment.js';
 import { openSource } from './open-source.js';
-import { doubtOf, targetOf } from './past.js';
+import { basesUpTo, doubtOf, targetOf } from './past.js';
 import { withPrivateStore } from './private-state.js';
 import type { PastOptions } from './replay.js';
 import { isDamage, Replay } from './replay.js';
@@ -33,8 +33,7 @@ export async function readVersions(
 ): Promise<Point> {
   const source = await openSource(from, options.onWarning ?? noop);
   const target = await targetOf(source, options);
-  const bases = basesOf(source).filter(({ index }) => revisionAt(index) <= target.revision);
-  const stretches = stretchesOf(source);
+  const bases = basesUpTo(source, target.revision);
   return withPrivateStore(async (store) => {
     const replay = new Replay(source, store, options);
     const found: Version[] = [];
@@ -75,14 +74,12 @@ export async function readVersions(
         await readFrom(base);
       } catch (error) {
         if (!isDamage(error)) throw error;
-        const { index } = replay.position;
-        const isAtEnd = index >= base.index && stretches.some(({ last }) => last === index);
-        const isFault = !isAtEnd || !holeAfter(source, index).isGap;
+        const isFault = !(error instanceof HoleError) || error.hole.kind === 'fault';
         found.push({ type: 'gap', text: error.message, isFault });
         fault = error;
         continue;
       }
-      fault = doubtOf(replay, base, target);
+      fault = await doubtOf(replay, base, target);
       if (fault === null) return replay.point;
       break;
     }

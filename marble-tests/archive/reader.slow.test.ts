@@ -218,7 +218,11 @@ describe.each<[string, (path: string, other: string) => void]>([
     const { folder, base, other } = copy();
     harm(base, other);
     await expect(read(folder, at(21))).rejects.toThrow('base-');
-    expect((await verifySource(folder, {}))[0]?.faults).toEqual([expect.stringContaining('base-')]);
+    // The oldest base may have expired.
+    const [list, text] = kind === 'missing' ? ['notes', 'still covers'] : ['faults', 'base-'];
+    expect(await verifySource(folder, {})).toMatchObject([
+      { notes: [], faults: [], [list]: [expect.stringContaining(text)] },
+    ]);
   });
 
   it("is read from another node's folder", async () => {

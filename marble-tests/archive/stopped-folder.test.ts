@@ -53,7 +53,8 @@ async function read(takesAll = false) {
   const bases = logs.flatMap((log) => log.bases);
   for (const base of bases)
     for await (const piece of (await base.open()).pieces) pieces.push(piece);
-  for (const range of logs.flatMap((log) => log.ranges)) {
+  const lists = await Promise.all(logs.flatMap(({ groups }) => groups.map((each) => each.list())));
+  for (const range of lists.flat()) {
     for await (const { position } of (await range.open()).entries) indexes.push(position.index);
   }
   return { bases, pieces, indexes, warnings };

@@ -41,7 +41,8 @@ it.each(holes)('history goes on after a %s, and ends with "%s"', async (kind, en
 });
 
 it.each(holes)('verify prints a %s, and ends with "%s"', async (kind, end) => {
-  const report = { path: 'a', covered: [{ from: point, to: point }], gaps: [], faults: [] };
+  const covered = [{ from: point, to: point }];
+  const report = { path: 'a', covered, notes: [], gaps: [], faults: [] };
   vi.spyOn(archive, 'verifySource').mockResolvedValue([{ ...report, [`${kind}s`]: ['3 to 5'] }]);
   expect(await run('verify', '.')).toContain(end);
   expect(printed).toContain(`${kind}: 3 to 5`);

@@ -3,16 +3,35 @@ import assert from 'node:assert/strict';
 import type { Moment, Version } from '../../adapters/archive/index.js';
 import { readVersions, withPast } from '../../adapters/archive/index.js';
 import { isDamage, Replay } from '../../adapters/archive/replay.js';
-import type { Base, KeptLog, Source } from '../../adapters/archive/source.js';
+import type * as lazy from '../../adapters/archive/source.js';
 import { firstRevision } from '../../adapters/store/engine/keyspace.js';
 import { revisionAt } from '../../adapters/store/index.js';
 import { Store } from '../../adapters/store/store.js';
 import type { PastModel } from './archive-model.js';
 import { contentOf, digestOf } from './archive-model.js';
 
+export interface KeptLog extends lazy.KeptLog {
+  readonly ranges: readonly lazy.EntryRange[];
+}
+
+export interface Source extends lazy.Source {
+  readonly logs: readonly KeptLog[];
+}
+
+/** Lists all ranges at once, which no reader does. */
+export async function listed(source: lazy.Source): Promise<Source> {
+  const logs: KeptLog[] = [];
+  for (const log of source.logs) {
+    const ranges: lazy.EntryRange[] = [];
+    for (const group of log.groups) ranges.push(...(await group.list()));
+    logs.push({ ...log, ranges: ranges.sort((a, b) => a.first - b.first) });
+  }
+  return { ...source, logs };
+}
+
 /** The revisions that a base and the ranges after it cover. */
 export interface Part {
-  readonly base: Base;
+  readonly base: lazy.Base;
   readonly from: number;
   readonly to: number;
 }

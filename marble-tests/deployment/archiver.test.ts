@@ -335,11 +335,13 @@ describe('retention', () => {
         await story.work(3);
         await story.until('the base is deleted', () => story.volume.files(/base-0+-/).length === 0);
         await story.finish('kill');
-        expect(await story.holes()).toEqual([expect.stringContaining('deleting old files')]);
+        const reports = () => story.run(() => verifySource(archivePath, {}));
+        const notes = [expect.stringContaining('older files have expired')];
+        expect(await reports()).toMatchObject([{ notes, gaps: [], faults: [] }]);
         expect(await story.keys()).toBe('w');
         await story.begin();
         await story.wait(5000);
-        expect(await story.holes()).toEqual([]);
+        expect(await reports()).toMatchObject([{ notes: [], gaps: [], faults: [] }]);
       },
       { keepMs: 5000 },
     ));

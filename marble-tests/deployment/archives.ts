@@ -10,11 +10,18 @@ import { verifySource } from '../../adapters/archive/index.js';
 import { openSource, openSources } from '../../adapters/archive/open-source.js';
 import type { ArchiveOptions } from '../../adapters/archive/options.js';
 import { dayMs } from '../../adapters/archive/options.js';
-import type { KeptLog, Source } from '../../adapters/archive/source.js';
 import { revisionAt } from '../../adapters/store/index.js';
 import type { PastModel } from './archive-model.js';
 import { recordPast } from './archive-model.js';
-import { checkEachRevision, checkMoment, checkVersions, covers, partsOf } from './archive-reads.js';
+import type { KeptLog, Source } from './archive-reads.js';
+import {
+  checkEachRevision,
+  checkMoment,
+  checkVersions,
+  covers,
+  listed,
+  partsOf,
+} from './archive-reads.js';
 import { archivePath, volumeFaults } from './archive-volume.js';
 import type { Cluster } from './cluster.js';
 import { File, flipBit } from './disk.js';
@@ -54,7 +61,10 @@ export class Archives {
     const index = status?.appliedIndex ?? 0;
     for (const { id } of members) {
       for (let round = 0; ; round += 1) {
-        const read = () => openSource(`${archivePath}/${history}/${id}`, noop).catch(() => null);
+        const read = () =>
+          openSource(`${archivePath}/${history}/${id}`, noop)
+            .then(listed)
+            .catch(() => null);
         const end = partsOf((await cluster.run(read))?.logs ?? []).at(-1)?.to ?? 0;
         if (end >= revisionAt(index)) break;
         cluster.hold(round < 150, `(L) the archive of ${id} does not reach entry ${index}`);
@@ -64,7 +74,7 @@ export class Archives {
     for (const each of members) cluster.end(each, 'stop');
     await cluster.ended(...members);
     for (const source of await cluster.run(() => openSources(archivePath, noop))) {
-      await cluster.run(() => this.checkHistory(source));
+      await cluster.run(async () => this.checkHistory(await listed(source)));
     }
     const all = [...this.models.values()].flatMap(({ states }) => states).length;
     assert.ok(this.compared > all / 4, `the archives have ${this.compared} of ${all} revisions`);
@@ -98,7 +108,7 @@ export class Archives {
       await this.checkHoles(log, model);
     }
     if (logs.length === 0) return;
-    for (const each of [source, await openSource(this.anyOf(logs).path, noop)]) {
+    for (const each of [source, await openSource(this.anyOf(logs).path, noop).then(listed)]) {
       await this.checkSamples(each, model);
     }
     const log = logs.find(({ path }) => basename(path) === soundId);
@@ -115,8 +125,7 @@ export class Archives {
     const [report] = await verifySource(path, {});
     // Only the next run of a node finishes a deletion that its end has interrupted.
     if (prunes(id) && !isCurrent) return;
-    const faults = report?.faults.filter((text) => !prunes(id) || !text.includes('base-… before'));
-    assert.deepEqual(faults, [], `${path}: ${faults?.join()}`);
+    assert.deepEqual(report?.faults, [], `${path}: ${report?.faults.join()}`);
     assert.equal(report?.gaps.length, gaps.length, `verify does not name each gap of ${path}`);
     const disks = [...model.disks.values()];
     // The loss of an earlier disk is a cause for a gap.
@@ -185,12 +194,13 @@ export class Archives {
     const namesIt = (text: string): boolean =>
       damage === 'deleted' ? /missing|not covered/.test(text) : text.includes(victim.path);
     const [report] = await verifySource(log.path, {});
-    const isSpare = isBase && damage === 'deleted' && log.bases[1]?.index === log.ranges[0]?.last;
-    assert.ok(isSpare || report?.faults.some(namesIt), `verify passes a ${damage} file`);
+    // The oldest base may have expired, if a later one is there.
+    const isExpired = isBase && damage === 'deleted' && log.bases.length > 1;
+    assert.ok(isExpired || report?.faults.some(namesIt), `verify passes a ${damage} file`);
     const revision = revisionAt(random.between(first, last));
     const time = model.writes.findLast((write) => write.revision <= revision)?.time ?? 0;
     for (const from of [log.path, history.path]) {
-      const source = await openSource(from, noop);
+      const source = await openSource(from, noop).then(listed);
       const refusal = await checkMoment(source, model, { revision });
       assert.ok(refusal === null || namesIt(refusal), `a ${damage} file gives: ${refusal}`);
       await checkMoment(source, model, { time });

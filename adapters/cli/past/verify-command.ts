@@ -34,11 +34,13 @@ async function verifyFile(path: string): Promise<void> {
 async function verifyFolder(folder: string): Promise<void> {
   const { describePoint, verifySource } = await import('../../archive/index.js');
   const reports = await whileReading((options) => verifySource(folder, options));
-  for (const { path, covered, gaps, faults } of reports) {
+  for (const { path, covered, notes, gaps, faults } of reports) {
     const sound = gaps.length > 0 ? 'intact, with gaps' : 'complete';
+    const unused = notes.length > 0 ? 'expired' : 'empty';
     const lines = [
-      `${path}: ${faults.length > 0 ? 'damaged' : covered.length > 0 ? sound : 'empty'}`,
+      `${path}: ${faults.length > 0 ? 'damaged' : covered.length > 0 ? sound : unused}`,
       ...covered.map(({ from, to }) => `  covers ${describePoint(from)} to ${describePoint(to)}`),
+      ...notes.map((text) => `  note: ${text}`),
       ...gaps.map((text) => `  gap: ${text}`),
       ...faults.map((text) => `  fault: ${text}`),
     ];

@@ -1,0 +1,81 @@
+/** Reads and verifies the archive of a week, and one of a tenth of its files, in a small heap. */
+import { execFile } from 'node:child_process';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { inFolder } from '../cluster/part.js';
+import type { Context, Part } from '../part.js';
+import type { Aim, Row } from '../row.js';
+import { rowOf } from '../row.js';
+import { writeSmallFiles } from './small-files.js';
+
+const program = fileURLToPath(new URL('../../adapters/cli/main.js', import.meta.url));
+const part = 'archive-files';
+const smallFiles = 60_000;
+const filesPerDay = 86_400;
+const heapMB = 128;
+const maxRounds = 3;
+
+/** Makes the command print the peak of its resident memory, in kB. */
+const peakHook = `process.on('exit', () => console.error(process.resourceUsage().maxRSS))`;
+
+interface Run {
+  readonly ms: number;
+  readonly peakMB: number;
+}
+
+export const archiveFilesPart: Part = {
+  name: part,
+  about: `get and verify on archives of 60,000 and 600,000 files, in a heap of ${heapMB} MB`,
+  run: (context) =>
+    inFolder((folder) => {
+      // `inFolder` would list all files at once.
+      return measure(folder, context).finally(() => rmSync(join(folder, 'all'), removal));
+    }),
+};
+
+const removal = { recursive: true, force: true };
+
+async function measure(folder: string, { effort, progress }: Context): Promise<Row[]> {
+  const small = Math.round(smallFiles * effort.share);
+  const pathOf = (files: number): string => join(folder, 'all', String(files));
+  for (const last of [10 * small, small]) {
+    progress(`writing ${last} files`);
+    const days = Math.floor(last / filesPerDay);
+    const bases = Array.from({ length: days }, (_, day) => (day + 1) * filesPerDay);
+    await writeSmallFiles(join(pathOf(last), 'history', 'a'), { last, bases });
+  }
+  const compare = async (name: string, run: (files: number) => Promise<Run>, aim?: Aim) => {
+    const [many, few]: [Run[], Run[]] = [[], []];
+    for (let round = 1; round <= Math.min(effort.rounds, maxRounds); round += 1) {
+      progress(`${name}, round ${round}`);
+      many.push(await run(10 * small));
+      few.push(await run(small));
+    }
+    const row = (text: string, unit: 'ms' | 'MB', field: keyof Run, goal?: Aim): Row =>
+      rowOf(
+        { part, case: `${text}, ${10 * small} files`, unit, ...(goal && { aim: goal }) },
+        many.map((each) => each[field]),
+        { name: `${small} files`, values: few.map((each) => each[field]) },
+      );
+    return [row(name, 'ms', 'ms', aim), row(`${name}: peak memory`, 'MB', 'peakMB')];
+  };
+  const get = (files: number): Promise<Run> =>
+    runCommand(String(files), 'get', 'k', '--from', pathOf(files));
+  const verify = (files: number): Promise<Run> => runCommand('complete', 'verify', pathOf(files));
+  return [
+    ...(await compare('get', get)),
+    ...(await compare('verify', verify, { of: 'ratio', least: 1 / 12 })),
+  ];
+}
+
+/** With the start of its process. Rejects if the command fails, or lacks the expected text. */
+async function runCommand(expected: string, ...args: string[]): Promise<Run> {
+  const flags = [`--max-old-space-size=${heapMB}`, `--import=data:text/javascript,${peakHook}`];
+  const begin = performance.now();
+  const output = await promisify(execFile)(process.execPath, [...flags, program, ...args]);
+  const ms = performance.now() - begin;
+  if (!output.stdout.includes(expected)) throw new Error(`${args[0]} printed ${output.stdout}`);
+  return { ms, peakMB: Number(output.stderr.trim().split('\n').at(-1)) / 1024 };
+}
