@@ -17,8 +17,10 @@ const filesPerDay = 86_400;
 const heapMB = 128;
 const maxRounds = 3;
 
-/** Makes the command print the peak of its resident memory, in kB. */
-const peakHook = `process.on('exit', () => console.error(process.resourceUsage().maxRSS))`;
+/** Makes the command print the peak of its resident memory, among other lines. */
+const peakHook =
+  `import { readFileSync } from 'node:fs';` +
+  `process.on('exit', () => console.error(readFileSync('/proc/self/status', 'utf8')));`;
 
 interface Run {
   readonly ms: number;
@@ -31,11 +33,10 @@ export const archiveFilesPart: Part = {
   run: (context) =>
     inFolder((folder) => {
       // `inFolder` would list all files at once.
-      return measure(folder, context).finally(() => rmSync(join(folder, 'all'), removal));
+      const remove = (): void => rmSync(join(folder, 'all'), { recursive: true, force: true });
+      return measure(folder, context).finally(remove);
     }),
 };
-
-const removal = { recursive: true, force: true };
 
 async function measure(folder: string, { effort, progress }: Context): Promise<Row[]> {
   const small = Math.round(smallFiles * effort.share);
@@ -77,5 +78,5 @@ async function runCommand(expected: string, ...args: string[]): Promise<Run> {
   const output = await promisify(execFile)(process.execPath, [...flags, program, ...args]);
   const ms = performance.now() - begin;
   if (!output.stdout.includes(expected)) throw new Error(`${args[0]} printed ${output.stdout}`);
-  return { ms, peakMB: Number(output.stderr.trim().split('\n').at(-1)) / 1024 };
+  return { ms, peakMB: Number(/VmHWM:\s*(\d+)/.exec(output.stderr)?.[1]) / 1024 };
 }

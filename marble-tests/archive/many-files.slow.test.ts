@@ -8,6 +8,8 @@ import fc from 'fast-check';
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import type { Moment } from '../../adapters/archive/index.js';
 import { readVersions, verifySource, withPast } from '../../adapters/archive/index.js';
+import { openSource } from '../../adapters/archive/open-source.js';
+import { RangeCursor } from '../../adapters/archive/ranges.js';
 import { revisionAt } from '../../adapters/store/index.js';
 import type { Layout } from '../../bench/archive/small-files.js';
 import { timeAt, writeSmallFiles } from '../../bench/archive/small-files.js';
@@ -54,8 +56,8 @@ async function verdictsOn(from: string) {
   let history = false;
   await readVersions(from, 'k', {}, (version) => {
     if (version.type === 'gap' && version.isFault) history = true;
-  }).catch((error: Error) => {
-    expect(error.name).toBe('ArchiveError');
+  }).catch((error: unknown) => {
+    expect(error).toMatchObject({ name: 'ArchiveError' });
     history = true;
   });
   return { verify, history };
@@ -143,6 +145,11 @@ describe('a long archive', async () => {
     expect(warnings.slice(100)).toEqual([expect.stringContaining('More files are damaged')]);
   });
 
+  it('has a cursor that also goes back, as a replay does for an older base', async () => {
+    const [cursor] = (await openSource(history, String)).logs.map((log) => new RangeCursor(log));
+    for (const index of [20, 40, 3]) expect((await cursor?.rangeWith(index))?.first).toBe(index);
+  });
+
   it('ends before an empty group', async () => {
     const from = await archiveOf({ 'h/a': { last: 10 } });
     fs.mkdirSync(join(from, 'h/a/entries-0000000000011'));
@@ -151,7 +158,8 @@ describe('a long archive', async () => {
 
   it.each([[[]], [[23]]])('ends in an earlier group if its node began again: %j', async (bases) => {
     const from = await archiveOf({ 'h/a': { last: 18 } });
-    await writeSmallFiles(join(from, 'h/a'), { from: 7, backlog: 12, last: 30, bases });
+    fs.rmSync(rangeAt(from, 9));
+    await writeSmallFiles(join(from, 'h/a'), { from: 7, backlog: 11, last: 30, bases });
     expect(await read(from)).toBe(30);
     expect(await verdictsOn(from)).toEqual({ verify: false, history: false });
   });
@@ -227,6 +235,12 @@ describe('files that are gone', () => {
       faults: [],
       [`${kind}s`]: [expect.stringContaining(text)],
     });
+  });
+
+  it('are damage if they are the whole group after the first base', async () => {
+    const folder = await drawn({ 'h/a': 'b------B---' });
+    fs.rmSync(dirname(rangeAt(folder, 1)), { recursive: true });
+    expect(await verdictsOn(folder)).toEqual({ verify: true, history: true });
   });
 
   it('hide no damaged file or broken chain before the oldest base', async () => {
