@@ -1,4 +1,5 @@
 /** Finds out what a path is: an archive or a part of one, a backup, or the folder of a node. */
+import { readFileSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { errorMessage } from '../errors.js';
@@ -99,7 +100,8 @@ async function logOf(listing: Listing): Promise<KeptLog> {
 function groupOf(group: Group): RangeGroup {
   const list: RangeGroup['list'] = async () => {
     const files = await listGroup(group).catch(unreadableAt(group.path));
-    return files.map((file) => ({ ...file, open: () => readRange(file.path) }));
+    // Unlike a node, a reader may block, and small files then take a quarter of the time.
+    return files.map((file) => ({ ...file, open: () => readRange(file.path, readFileSync) }));
   };
   return { first: group.first, list };
 }

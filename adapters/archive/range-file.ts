@@ -87,10 +87,14 @@ function* timesOf(entries: LogEntries<Uint8Array>): Generator<number, void> {
 /** Rejects with an ArchiveError. */
 export async function readRange(
   path: string,
+  read: (path: string) => Promise<Buffer> | Buffer = readFile,
 ): Promise<Required<OpenRange> & { readonly entries: readonly Entry[] }> {
-  const bytes = await readFile(path).catch((cause: unknown): never => {
+  let bytes: Buffer;
+  try {
+    bytes = await read(path);
+  } catch (cause) {
     throw new ArchiveError(path, `the file can't be read: ${errorMessage(cause)}`, { cause });
-  });
+  }
   const body = bytes.subarray(0, -digestBytes);
   const checksum = createHash('sha256').update(body).digest('hex');
   const start = body.indexOf('\n') + 1;

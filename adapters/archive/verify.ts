@@ -114,12 +114,14 @@ async function checkRanges(
   let furthest: EntryRange | undefined;
   let opened: Opened | null = null;
   let count = 0;
+  const pace = new Pace(50);
   const findHolesBefore = (range: EntryRange | undefined): void => {
     for (const { kind, text } of holesBetween(log, start, [furthest, range])) {
       if (kind !== 'expired') findings[kind].add(text);
     }
   };
   for await (const range of rangesFrom(log, 0)) {
+    if (pace.isDue) await pace.pause();
     signal?.throwIfAborted();
     count += 1;
     onProgress?.(`Checking file ${count}, at log entry ${range.first} of ${log.lastEntry}`);

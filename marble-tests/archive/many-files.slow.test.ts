@@ -1,5 +1,5 @@
 /** What readers visit in a long archive, and what they say about files that are gone. */
-import * as fs from 'node:fs';
+import fs from 'node:fs';
 import promises from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -65,7 +65,7 @@ async function verdictsOn(from: string) {
 
 /** The first index of each group that is listed, and of each range that is read. */
 async function visitsOf(work: () => Promise<unknown>) {
-  const spies = [vi.spyOn(promises, 'readdir'), vi.spyOn(promises, 'readFile')];
+  const spies = [vi.spyOn(promises, 'readdir'), vi.spyOn(fs, 'readFileSync')];
   syncBuiltinESMExports();
   try {
     await work();
