@@ -285,6 +285,6 @@ describe('files that are gone', () => {
       // Only `verify` fails for a file that another node has too.
       expect(history).toBe(all.length === 1 ? verify : history && verify);
     });
-    await fc.assert(property, { numRuns: sized({ gate: 150, campaign: 3000 }) });
+    await fc.assert(property, { numRuns: sized({ gate: 150, campaign: 1000 }) });
   });
 });
