@@ -15,6 +15,11 @@ const part = 'archive-files';
 const smallFiles = 60_000;
 const filesPerDay = 86_400;
 const heapMB = 128;
+/**
+ * The default of Node 20. Node 24 lets its young generation grow to the size of this whole heap,
+ * and then collects garbage without a pause, although only 15 MB are in use.
+ */
+const semiSpaceMB = 16;
 const maxRounds = 3;
 
 /** Makes the command print the peak of its resident memory, among other lines. */
@@ -51,8 +56,11 @@ async function measure(folder: string, { effort, progress }: Context): Promise<R
     const [many, few]: [Run[], Run[]] = [[], []];
     for (let round = 1; round <= Math.min(effort.rounds, maxRounds); round += 1) {
       progress(`${name}, round ${round}`);
+      // A long run meets other load than one short run does.
+      const before = await run(small);
       many.push(await run(10 * small));
-      few.push(await run(small));
+      const after = await run(small);
+      few.push({ ms: (before.ms + after.ms) / 2, peakMB: Math.max(before.peakMB, after.peakMB) });
     }
     const row = (text: string, unit: 'ms' | 'MB', field: keyof Run, goal?: Aim): Row =>
       rowOf(
@@ -73,7 +81,11 @@ async function measure(folder: string, { effort, progress }: Context): Promise<R
 
 /** With the start of its process. Rejects if the command fails, or lacks the expected text. */
 async function runCommand(expected: string, ...args: string[]): Promise<Run> {
-  const flags = [`--max-old-space-size=${heapMB}`, `--import=data:text/javascript,${peakHook}`];
+  const flags = [
+    `--max-old-space-size=${heapMB}`,
+    `--max-semi-space-size=${semiSpaceMB}`,
+    `--import=data:text/javascript,${peakHook}`,
+  ];
   const begin = performance.now();
   const output = await promisify(execFile)(process.execPath, [...flags, program, ...args]);
   const ms = performance.now() - begin;
