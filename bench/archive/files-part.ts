@@ -56,11 +56,9 @@ async function measure(folder: string, { effort, progress }: Context): Promise<R
     const [many, few]: [Run[], Run[]] = [[], []];
     for (let round = 1; round <= Math.min(effort.rounds, maxRounds); round += 1) {
       progress(`${name}, round ${round}`);
-      // A long run meets other load than one short run does.
-      const before = await run(small);
-      many.push(await run(10 * small));
-      const after = await run(small);
-      few.push({ ms: (before.ms + after.ms) / 2, peakMB: Math.max(before.peakMB, after.peakMB) });
+      const [long, short] = await beside(run(10 * small), () => run(small));
+      many.push(long);
+      few.push(short);
     }
     const row = (text: string, unit: 'ms' | 'MB', field: keyof Run, goal?: Aim): Row =>
       rowOf(
@@ -77,6 +75,20 @@ async function measure(folder: string, { effort, progress }: Context): Promise<R
     ...(await compare('get', get)),
     ...(await compare('verify', verify, { of: 'ratio', least: 1 / 12 })),
   ];
+}
+
+/** Repeats a short run during a long one, so that both meet the same load. Takes the mean time. */
+async function beside(long: Promise<Run>, short: () => Promise<Run>): Promise<[Run, Run]> {
+  const state = { hasEnded: false };
+  const ended = long.finally(() => (state.hasEnded = true));
+  const repeat = async (): Promise<Run> => {
+    const runs: Run[] = [];
+    do runs.push(await short());
+    while (!state.hasEnded);
+    const ms = runs.reduce((sum, each) => sum + each.ms, 0) / runs.length;
+    return { ms, peakMB: Math.max(...runs.map(({ peakMB }) => peakMB)) };
+  };
+  return Promise.all([ended, repeat()]);
 }
 
 /** With the start of its process. Rejects if the command fails, or lacks the expected text. */
