@@ -28,7 +28,7 @@ export class HoleError extends ArchiveError {
 
 /**
  * The index from which a log must have all entries. Retention or a rule of a bucket may have
- * removed any file before it. Null: the log has entries, but no base leads to them or replaces them.
+ * removed any file before it. Null: no base leads to the log's entries, or replaces them.
  */
 export async function startOf(source: Source, log: KeptLog): Promise<LogIndex | null> {
   const [oldest] = log.bases;

@@ -28,8 +28,8 @@ export function describeSpan({ first, last }: Span): string {
 }
 
 /**
- * The first write that is later than a time, or null. Warns if the clock went back after it. A clock
- * can go back anywhere, so this reads the names of all ranges.
+ * The first write that is later than a time, or null. Warns if the clock went back after it.
+ * A clock can go back anywhere, so this reads the names of all ranges.
  */
 export async function firstWriteAfter(
   { logs }: Source,
