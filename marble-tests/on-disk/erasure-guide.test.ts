@@ -1,4 +1,5 @@
 /** docs/ERASURE.md, with the data on disk. */
 import { testErasure } from '../cluster/erasure.js';
+import { inCampaign } from '../search.js';
 
-testErasure(['app', 'store'], { onDisk: true });
+testErasure(['app', ...inCampaign('store' as const)], { onDisk: true });
