@@ -19,7 +19,7 @@ import { updateTriggers } from './trigger-entries.js';
 import { Announcements } from './announcements.js';
 import type { Work } from './attempts.js';
 import { AttemptRounds } from './attempts.js';
-import { Branch } from './branch.js';
+import { Branch, Links } from './branch.js';
 import { decodeList } from './calls.js';
 import { CodeRunner } from './code-runner.js';
 import type { Draft } from './draft.js';
@@ -64,6 +64,8 @@ export class TransactionPipeline {
   private draft: Draft | null = null;
   /** A slice is scheduled or running, or a slow one waits for its commit. */
   private isBusy = false;
+  private lastSliceMs = 0;
+  private readonly links = new Links();
   private readonly slices: Slices;
   private readonly rounds: AttemptRounds;
   private readonly runner: CodeRunner;
@@ -135,9 +137,16 @@ export class TransactionPipeline {
     if (!this.isBusy) this.resume();
   }
 
+  /**
+   * The jobs that arrive during a write share the next slice, and so one watchdog and one
+   * transaction. After a longer slice they do not wait, so that their code runs beside the write.
+   */
   private resume(): void {
     this.isBusy = this.jobs.length > 0 && this.pauses === 0;
-    if (this.isBusy) this.slices.runLater(this.runSlice);
+    if (!this.isBusy) return;
+    const run = (): void => this.slices.runLater(this.runSlice);
+    if (this.lastSliceMs < runTimes.briefMs) this.leader.afterWrite(run);
+    else run();
   }
 
   private readonly runSlice = (slice: TimeSlice): void => {
@@ -152,7 +161,8 @@ export class TransactionPipeline {
     const done: Done[] = [];
     const failed: Failed[] = [];
     const stop = runLimit.watch('a transaction', () => this.runJobs(slice, done, failed));
-    const isSlow = slice.spentMs >= runTimes.slowMs;
+    this.lastSliceMs = slice.spentMs;
+    const isSlow = this.lastSliceMs >= runTimes.slowMs;
     const { branch } = this;
     this.jobs = this.jobs.slice(done.length + failed.length);
     if (stop !== null) this.onStopped(stop);
@@ -179,7 +189,7 @@ export class TransactionPipeline {
     const reporting = { statistics, runLimit, clock: this.leader.scheduler };
     for (const job of this.jobs) {
       try {
-        const branch = (this.branch ??= state.read(() => new Branch(state, reporting)));
+        const branch = (this.branch ??= state.read(() => new Branch(state, reporting, this.links)));
         const draft = (this.draft = branch.newDraft());
         done.push({ job, draft, result: state.read(() => job.work(draft)) });
         branch.keep(draft);

@@ -1,5 +1,5 @@
 import type { MonoTypeOperatorFunction, Observable } from 'rxjs';
-import { ignoreElements, merge, takeUntil, tap } from 'rxjs';
+import { filter, merge, takeUntil } from 'rxjs';
 import type { Action } from '../../../lib/action.js';
 import type { Input } from '../../../lib/input.js';
 import type { NodeView } from '../node-view.js';
@@ -19,9 +19,14 @@ export function alongside<T, View>(
   return takeUntil(merge(...duties.map((duty) => duty(node))));
 }
 
-/** Calls `handle` for each value, and emits nothing. */
+/** Calls `handle` for each value, and emits nothing. It is one step, since each write has many. */
 export function onEach<T>(source$: Observable<T>, handle: (value: T) => void): Observable<never> {
-  return source$.pipe(tap(handle), ignoreElements());
+  return source$.pipe(
+    filter((value): value is never => {
+      handle(value);
+      return false;
+    }),
+  );
 }
 
 /** The duty of showing all actions and inputs to an observer. */
