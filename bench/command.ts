@@ -83,7 +83,7 @@ export function command(): Command {
     .argument('[parts...]', 'the parts to measure; default: all')
     .option('--quick', 'few and short rounds', false)
     .option('--json', 'print the results as JSON', false)
-    .option('--peers', 'also measure noraft and etcd, if installed', false)
+    .option('--peers', 'also measure noraft, etcd and Postgres, if installed', false)
     .addOption(new Option('--rounds <number>', 'the number of measured rounds').argParser(roundsOf))
     .option(
       '--states <states...>',

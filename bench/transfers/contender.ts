@@ -28,6 +28,7 @@ export class Contender {
     readonly name: string,
     readonly kind: Server['kind'],
     private readonly nodeCount = 1,
+    private readonly postgresUrl = '',
   ) {}
 
   /**
@@ -47,6 +48,7 @@ export class Contender {
         id,
         nodes,
         folder: mkdtempSync(join(base, kind)),
+        postgresUrl: this.postgresUrl,
         ...role,
         ...(archives && { archive: { folder: join(archives, id) } }),
       };

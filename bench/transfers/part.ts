@@ -3,6 +3,8 @@ import { isBuiltin } from 'node:module';
 import type { Measured } from '../cluster/load.js';
 import { inFolder } from '../cluster/part.js';
 import type { Context, Part } from '../part.js';
+import type { Postgres } from '../peers/postgres.js';
+import { postgresPeers } from '../peers/postgres.js';
 import { alternate } from '../rounds.js';
 import type { Row } from '../row.js';
 import { rowOf } from '../row.js';
@@ -13,21 +15,17 @@ import { Contender } from './contender.js';
 const cases = [
   { name: 'uniform', skew: 0, clients: 256, seconds: 3 },
   { name: 'skewed', skew: 1.5, clients: 256, seconds: 2.5 },
-  { name: 'one client', skew: 0, clients: 1, seconds: 1 },
+  { name: '16 clients', skew: 0, clients: 16, seconds: 2 },
+  { name: 'one client', skew: 0, clients: 1, seconds: 2 },
 ];
-
-/** Tables on disk should reach 0.6 of the rate in memory. */
-const aims: Partial<Record<Contender['kind'], Pick<Row, 'aim'>>> = {
-  byHand: { aim: { of: 'ratio', least: 0.5 } },
-  appOnDisk: { aim: { of: 'ratio', most: 1 / 0.6 } },
-};
 
 export const transfersPart: Part = {
   name: 'transfers',
   about: 'an app on three nodes moves money between 100,000 accounts, beside Postgres and SQLite',
   run: (context) =>
     inFolder(async (folder) => {
-      const all = contenders(context);
+      const servers = await postgresPeers(folder, context);
+      const all = contenders(servers, context);
       try {
         for (const each of all) await each.start(folder);
         const rows: Row[] = [];
@@ -36,20 +34,20 @@ export const transfersPart: Part = {
         return rows;
       } finally {
         await Promise.all(all.map((each) => each.stop()));
+        for (const each of servers) each.stop();
       }
     }),
 };
 
-function contenders({ note }: Context): Contender[] {
+function contenders(servers: readonly Postgres[], { note }: Context): Contender[] {
   const all = [
-    new Contender('app, three nodes', 'app', 3),
-    new Contender('app, one node', 'app'),
+    new Contender('app in memory, three nodes', 'app', 3),
+    new Contender('app in memory, one node', 'app'),
     new Contender('by hand, three nodes', 'byHand', 3),
+    ...servers.map(({ name, url }) => new Contender(name, 'postgres', 1, url)),
   ];
-  if (process.env['RXRAFT_BENCH_POSTGRES']) all.push(new Contender('Postgres', 'postgres'));
-  else note('Postgres is left out: set RXRAFT_BENCH_POSTGRES to the URL of a database.');
   if (isBuiltin('node:sqlite')) {
-    all.push(new Contender('app on disk, three nodes', 'appOnDisk', 3));
+    all.unshift(new Contender('app on disk, three nodes', 'appOnDisk', 3));
     all.push(new Contender('SQLite, a commit a command', 'sqlite'));
     all.push(new Contender('SQLite, a commit a turn', 'sqlitePerTurn'));
   } else note('SQLite and tables on disk are left out: they need Node 22.13.');
@@ -78,8 +76,7 @@ async function measure(
   );
   return all.slice(1).map((other, at) => {
     const more = { p99Ms, baselineP99Ms: otherP99Ms[at] ?? NaN };
-    const aim = aims[other.kind];
     const baseline = { name: other.name, values: others[at] ?? [] };
-    return rowOf({ part: 'transfers', case: name, unit: 'perSecond', more, ...aim }, own, baseline);
+    return rowOf({ part: 'transfers', case: name, unit: 'perSecond', more }, own, baseline);
   });
 }

@@ -10,13 +10,14 @@ export interface Server extends ServerOptions {
   readonly kind: 'app' | 'appOnDisk' | 'byHand' | 'postgres' | 'sqlite' | 'sqlitePerTurn';
   /** For pages. Null on a follower. */
   readonly port: number | null;
+  readonly postgresUrl: string;
   readonly archive?: { readonly folder: string };
 }
 
-const { kind, port, ...options } = JSON.parse(process.argv[2] ?? '') as Server;
+const { kind, port, postgresUrl, ...options } = JSON.parse(process.argv[2] ?? '') as Server;
 const banks = {
   byHand: () => bankByHand(options),
-  postgres: () => postgresBank(process.env['RXRAFT_BENCH_POSTGRES'] as string),
+  postgres: () => postgresBank(postgresUrl),
   sqlite: () => sqliteBank(options.folder, 'command'),
   sqlitePerTurn: () => sqliteBank(options.folder, 'turn'),
 };
