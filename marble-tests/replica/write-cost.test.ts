@@ -114,22 +114,22 @@ describe('commands that arrive during a write', () => {
   it('run after it, under one watchdog, and share one sync', async () => {
     const { cluster, runs, noteAt, syncs } = await idleCluster();
     const watch = vi.spyOn(RunLimit.prototype, 'watch');
-    await cluster.settle(Promise.all([noteAt(0, 'x'), noteAt(2, 'y'), noteAt(5, 'z')]));
-    expect(runs).toEqual({ x: 0, y: 10, z: 10 });
+    await cluster.settle(Promise.all([noteAt(0, 'x', 1), noteAt(2, 'y'), noteAt(5, 'z')]));
+    expect(runs).toEqual({ x: 0, y: 11, z: 11 });
     expect(watch).toHaveBeenCalledTimes(2);
     expect(syncs()).toEqual([2, 2, 2]);
   });
 
-  it('run beside it if the last slice has taken some time', async () => {
+  it.each([0, 5])('run beside it if the last slice has taken %i ms', async (ms) => {
     const { cluster, runs, noteAt } = await idleCluster();
-    await cluster.settle(Promise.all([noteAt(0, 'x', 5), noteAt(7, 'y')]));
+    await cluster.settle(Promise.all([noteAt(0, 'x', ms), noteAt(7, 'y')]));
     expect(runs).toMatchObject({ x: 0, y: 7 });
   });
 
   it('reach the next leader if that write never ends', async () => {
     const { cluster, noteAt } = await idleCluster();
     cluster.disks.get('a')?.hold();
-    const outcomes = await cluster.settle(Promise.all([noteAt(0, 'x'), noteAt(2, 'y')]));
+    const outcomes = await cluster.settle(Promise.all([noteAt(0, 'x', 1), noteAt(2, 'y')]));
     cluster.disks.get('a')?.release();
     expect(outcomes).toEqual([undefined, undefined]);
     expect(cluster.leading).not.toBe('a');

@@ -140,12 +140,13 @@ export class TransactionPipeline {
   /**
    * The jobs that arrive during a write share the next slice, and so one watchdog and one
    * transaction. After a longer slice they do not wait, so that their code runs beside the write.
+   * In a marble diagram a slice takes no time, so there is nothing to share.
    */
   private resume(): void {
     this.isBusy = this.jobs.length > 0 && this.pauses === 0;
     if (!this.isBusy) return;
     const run = (): void => this.slices.runLater(this.runSlice);
-    if (this.lastSliceMs < runTimes.briefMs) this.leader.afterWrite(run);
+    if (this.lastSliceMs > 0 && this.lastSliceMs < runTimes.briefMs) this.leader.afterWrite(run);
     else run();
   }
 
