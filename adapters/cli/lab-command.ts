@@ -28,7 +28,7 @@ export function addLabCommand(program: Command): void {
     .option('--port <port>', 'port of the page (default: any free port)', '0')
     .option('--no-open', 'only print the address')
     .action(async (link: string | undefined, { port, open }: LabFlags) => {
-      const page = readFileSync(new URL('../lab/page/index.html', import.meta.url));
+      const page = readFileSync(new URL('../../adapters/lab/page/index.html', import.meta.url));
       const server = createServer((_, response) => response.writeHead(200, headers).end(page));
       server.listen(Number(port), '127.0.0.1');
       await once(server, 'listening');

@@ -1,7 +1,6 @@
 /** Parses addresses, and opens the HTTP server of a node. */
 import { isUnspecified, partsOfAddress } from '../rpc/address.js';
 import type { Server } from 'node:http';
-import { createServer } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { Socket } from 'node:net';
 import { isIP } from 'node:net';
@@ -42,9 +41,11 @@ export const httpTimeouts = {
  * With `tls` it is an HTTPS server.
  */
 export function listen(address: string, tls?: TlsOptions): Promise<Server> {
+  // An import of node:http also loads Node's WebSocket, which takes longer than Node's own start.
+  const http = process.getBuiltinModule('node:http');
   const server =
     tls === undefined
-      ? createServer(httpTimeouts)
+      ? http.createServer(httpTimeouts)
       : createTlsServer({ ...httpTimeouts, ...tls, handshakeTimeout: 5000 });
   server.on('tlsClientError', endHandshake);
   return new Promise((resolve, reject) => {

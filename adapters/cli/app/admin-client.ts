@@ -1,7 +1,5 @@
 /** Sends the requests of an operator to any node of an app, one at a time. */
-import type { IncomingMessage } from 'node:http';
-import * as http from 'node:http';
-import * as https from 'node:https';
+import type * as Http from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
 import { adminCodes } from '../../app/admin/errors.js';
@@ -114,7 +112,7 @@ export class AdminClient {
   }
 
   /** The body follows `100 Continue`, so a frozen node costs little time and leaves no doubt. */
-  private post(request: object, limitMs: number): Promise<IncomingMessage> {
+  private post(request: object, limitMs: number): Promise<Http.IncomingMessage> {
     const { tls } = this;
     const body = Buffer.from(JSON.stringify(request));
     const headers = { ...tls?.headers, expect: '100-continue', 'content-length': body.length };
@@ -122,7 +120,9 @@ export class AdminClient {
       this.nodes.length > 1 ? Math.min(nodeTimeouts.connectTimeoutMs, limitMs) : limitMs;
     return new Promise((resolve, reject) => {
       const options = { ...tls, method: 'POST', headers, timeout };
-      const asking = (tls ? https : http).request(`${this.url}/app`, options, resolve);
+      // An import of node:http would slow down the start of all commands: see `listen`.
+      const http = process.getBuiltinModule(tls ? 'node:https' : 'node:http') as typeof Http;
+      const asking = http.request(`${this.url}/app`, options, resolve);
       asking.on('continue', () => {
         this.hasReached = true;
         asking.setTimeout(limitMs).end(body);
@@ -140,7 +140,7 @@ export class AdminClient {
 
 /** Ends after the empty page, which shows that the export is complete. */
 async function* pagesOf(
-  reply: IncomingMessage,
+  reply: Http.IncomingMessage,
   timeoutMs: number,
 ): AsyncGenerator<ExportedRows, void> {
   if (reply.statusCode !== 200) resultOf(await textOf(reply));
@@ -162,7 +162,7 @@ async function* pagesOf(
   throw new Error('the connection ended before the last record: start it again');
 }
 
-async function textOf(reply: IncomingMessage): Promise<string> {
+async function textOf(reply: Http.IncomingMessage): Promise<string> {
   if (reply.statusCode === 404) {
     reply.destroy();
     throw new Unserved('this is not the node of an app, or its rxraft is older');

@@ -1,0 +1,19 @@
+/** The part of `program.ts` that scripts call often. `main.ts` lists the names of its commands. */
+import { addAppCommands } from './app/commands.js';
+import { addClusterCommands } from './cluster-commands.js';
+import { addKeyCommands } from './key-commands.js';
+import { addListCommand } from './list-command.js';
+import { runProgram } from './run-program.js';
+import { addTxnCommand } from './txn-command.js';
+import { addWatchCommand } from './watch-command.js';
+
+export function main(): Promise<void> {
+  return runProgram((program) => {
+    addKeyCommands(program);
+    addListCommand(program);
+    addTxnCommand(program);
+    addAppCommands(program);
+    addClusterCommands(program);
+    addWatchCommand(program);
+  });
+}
