@@ -38,7 +38,8 @@ async function bundle(outDir, input, { ssr, license = false }) {
       target: 'es2022',
       sourcemap: true,
       license,
-      rolldownOptions: { input, output },
+      // Otherwise an import path also exports what other files need from it.
+      rolldownOptions: { input, output, preserveEntrySignatures: 'strict' },
     },
   });
   // For each import, Node parses the nearest package.json, and that of the package is long.

@@ -12,6 +12,7 @@ export default {
   ignoreDependencies: ['@arethetypeswrong/cli', 'publint', 'typedoc-plugin-markdown', 'aws4fetch'],
   entry: [
     ...[...targets, ...Object.values(manifest.bin)].map(sourceOf).filter((f) => f.endsWith('.ts')),
+    'adapters/cli/{client-,}program.ts',
     'marble-tests/**/*.test.ts',
     'marble-tests/browser/*.page.ts',
     'marble-tests/browser/dice-page.ts',

@@ -28,6 +28,7 @@ import type { Row } from './row.js';
 import { isMet } from './row.js';
 import { sizePart } from './size/part.js';
 import { snapshotsPart } from './size/snapshots-part.js';
+import { launchPart } from './start/launch-part.js';
 import { startPart } from './start/part.js';
 import { storePart } from './store/part.js';
 import { table } from './table.js';
@@ -45,7 +46,7 @@ interface Options {
 
 export const parts: readonly Part[] = [
   ...[corePart, operatorPart, clusterPart, readsPart, valuesPart, nodesPart],
-  ...[dispatchPart, selectPart, recordPart, growthPart, startPart],
+  ...[dispatchPart, selectPart, recordPart, growthPart, startPart, launchPart],
   ...[
     storePart,
     appPart,

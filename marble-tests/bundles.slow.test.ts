@@ -128,7 +128,7 @@ describe('a page with a room', () => {
 });
 
 it('the command line loads the core, server, disk store and simulator only on demand', async () => {
-  const main = 'adapters/cli/main.ts';
+  const main = 'adapters/cli/program.ts';
   const { metafile } = await build({
     ...{ entryPoints: [main], absWorkingDir: root, bundle: true, write: false, metafile: true },
     ...{ format: 'esm', platform: 'node', packages: 'external' },

@@ -1,4 +1,5 @@
 /** The part of `program.ts` that scripts call often. `main.ts` lists the names of its commands. */
+import type { Command } from 'commander';
 import { addAppCommands } from './app/commands.js';
 import { addClusterCommands } from './cluster-commands.js';
 import { addKeyCommands } from './key-commands.js';
@@ -7,13 +8,15 @@ import { runProgram } from './run-program.js';
 import { addTxnCommand } from './txn-command.js';
 import { addWatchCommand } from './watch-command.js';
 
+export function addClientCommands(program: Command): void {
+  addKeyCommands(program);
+  addListCommand(program);
+  addTxnCommand(program);
+  addAppCommands(program);
+  addClusterCommands(program);
+  addWatchCommand(program);
+}
+
 export function main(): Promise<void> {
-  return runProgram((program) => {
-    addKeyCommands(program);
-    addListCommand(program);
-    addTxnCommand(program);
-    addAppCommands(program);
-    addClusterCommands(program);
-    addWatchCommand(program);
-  });
+  return runProgram(addClientCommands);
 }

@@ -4,7 +4,6 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { defineApp, table } from '../../adapters/app/index.js';
 import type { Schema } from '../../adapters/app/model/schema.js';
-import { inCampaign } from '../search.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 function shopOf(schema: Schema, options: object = {}) {
@@ -27,7 +26,7 @@ async function storing(rows: readonly unknown[], batch = 1000) {
   for (let at = 0; at < rows.length; at += batch) await put(at, rows.slice(at, at + batch));
   const warningsOf = async (schema: Schema, options?: object, ids = ['b']): Promise<string[]> => {
     await cluster.deploy(shopOf(schema, options), ids);
-    await cluster.pass(rows.length > 10_000 || batch === 1 ? 8000 : 2000);
+    await cluster.pass(2000);
     return warn.mock.calls.map(String).filter((text) => text.startsWith('stored records'));
   };
   return { put, warningsOf };
@@ -101,8 +100,8 @@ it('warns on each node after a restart of all, but not of a repaired record', as
   expect(fieldsOf(warnings)).toEqual([...top, ...top, ...top]);
 });
 
-it('finds one old record among thousands of new ones', async () => {
-  const { warningsOf } = await storing(upTo(2500).map((tax) => (tax === 2222 ? {} : { tax })));
+it('finds one old record among the first hundred', async () => {
+  const { warningsOf } = await storing(upTo(150).map((tax) => (tax === 99 ? {} : { tax })));
   expect(fieldsOf(await warningsOf(Taxed))).toEqual(top);
 });
 
@@ -113,8 +112,8 @@ it('names at most ten fields of a table', async () => {
 
 it.each([
   { count: 3, bytes: 1, batch: 1000, checked: 3 },
-  ...inCampaign({ count: 101_000, bytes: 1, batch: 1000, checked: 100_000 }),
-  ...inCampaign({ count: 130, bytes: 1 << 18, batch: 1, checked: 128 }),
+  { count: 101, bytes: 1, batch: 1000, checked: 100 },
+  { count: 5, bytes: 1 << 18, batch: 1, checked: 4 },
 ])(
   'checks $checked of $count records of $bytes bytes',
   async ({ count, bytes, batch, checked }) => {
@@ -123,5 +122,4 @@ it.each([
     await warningsOf(custom(() => ({ value: (calls += 1) })));
     expect(calls).toBe(checked);
   },
-  120_000,
 );

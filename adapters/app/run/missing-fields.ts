@@ -7,7 +7,6 @@ import {
   concatMap,
   filter,
   ignoreElements,
-  interval,
   map,
   merge,
   mergeMap,
@@ -15,12 +14,13 @@ import {
   startWith,
   switchMap,
   take,
-  takeWhile,
+  tap,
+  timer,
 } from 'rxjs';
 import { TimeSlice } from '../../clock/slices.js';
 import type { NodeView } from '../../replica/index.js';
-import type { Range, Records } from '../../store/index.js';
-import { keyAfter, keyOf, withPrefix } from '../../store/index.js';
+import type { Records } from '../../store/index.js';
+import { withPrefix } from '../../store/index.js';
 import type { JsonSchema } from '../model/json-schema.js';
 import { jsonSchemaOf } from '../model/json-schema.js';
 import type { TableLayout } from '../data/layout.js';
@@ -32,21 +32,24 @@ import { firstIssues, synchronous } from '../model/schema.js';
 
 type Path = readonly string[];
 
-const maxPerTable = { records: 100_000, bytes: 32 << 20, warnings: 10 };
-/** The check takes about a twentieth of the node's time. */
-const step = { records: 1000, bytes: 1 << 20, ms: 2, everyMs: 50 };
+const maxPerTable = { records: 100, bytes: 1 << 20, ms: 20, warnings: 10 };
+/** The pause before each table, in which the node serves its requests. */
+const pauseMs = 50;
 /** Another key is more likely data, from which a transform has made a map. */
 const fieldName = /^[\p{L}_$][\p{L}\d_$-]{0,63}$/u;
 
 export function warnOfMissingFields(runtime: Runtime, node: NodeView): Observable<never> {
   const { state } = runtime;
+  const { scheduler } = node;
   const hasRecords = ({ prefix }: TableLayout): boolean =>
     state.tryRead(({ heads }) => !heads.scan(withPrefix(prefix)).next().done) ?? false;
   return caughtUp(node).pipe(
     mergeMap(() => [...state.tables.values()].filter(hasRecords)),
-    concatMap((table) =>
-      table.schema === null ? [] : new TableCheck(runtime, table, table.schema).run(node.scheduler),
+    mergeMap((table) =>
+      table.schema === null ? [] : [new TableCheck(runtime, table, table.schema)],
     ),
+    concatMap((check) => timer(pauseMs, scheduler).pipe(tap(() => check.run(scheduler)))),
+    ignoreElements(),
   );
 }
 
@@ -75,8 +78,6 @@ function caughtUp({ tracker, input$, lastPosition }: NodeView): Observable<unkno
 }
 
 class TableCheck {
-  private rest: Range;
-  private readonly left = { records: maxPerTable.records, bytes: maxPerTable.bytes };
   private readonly named = new Set<string>();
   private onlyOfInput: ReadonlySet<unknown> | undefined;
 
@@ -84,40 +85,23 @@ class TableCheck {
     private readonly runtime: Runtime,
     private readonly table: TableLayout,
     private readonly schema: Schema,
-  ) {
-    this.rest = withPrefix(table.prefix);
-  }
+  ) {}
 
-  run(scheduler: SchedulerLike): Observable<never> {
+  run(scheduler: SchedulerLike): void {
     const { state, runLimit } = this.runtime;
-    return interval(step.everyMs, scheduler).pipe(
-      map(() => {
-        // The results of a migration pass the schema.
-        if (state.obstacleOf(this.table) !== null) return false;
-        let hasMore = false;
-        runLimit.watch(`the schema of ${this.table.name}`, () => {
-          const slice = new TimeSlice(scheduler, step.ms);
-          hasMore = state.tryRead((keys) => this.checkSome(keys, slice)) ?? false;
-        });
-        return hasMore;
-      }),
-      takeWhile((hasMore) => hasMore),
-      ignoreElements(),
-    );
+    // The results of a migration pass the schema.
+    if (state.obstacleOf(this.table) !== null) return;
+    runLimit.watch(`the schema of ${this.table.name}`, () => {
+      const slice = new TimeSlice(scheduler, maxPerTable.ms);
+      state.tryRead((keys) => this.checkFirst(keys, () => slice.isOver));
+    });
   }
 
-  /** False: the check is complete. */
-  private checkSome(keys: Records, slice: TimeSlice): boolean {
-    const { left, rest } = this;
-    const isLate = (): boolean => slice.isOver;
-    for (const record of firstRecords(keys.scan(rest), step.records, step.bytes, isLate)) {
+  private checkFirst(keys: Records, isLate: () => boolean): void {
+    const all = keys.scan(withPrefix(this.table.prefix));
+    for (const record of firstRecords(all, maxPerTable.records, maxPerTable.bytes, isLate)) {
       for (const path of this.missingOf(rowOf(this.table, record))) this.warn(path);
-      this.rest = { ...rest, start: keyAfter(keyOf(record)) };
-      left.records -= 1;
-      left.bytes -= record.length;
-      if (left.records === 0 || left.bytes <= 0) return false;
     }
-    return this.rest !== rest;
   }
 
   private missingOf(row: unknown): Path[] {
