@@ -19,6 +19,7 @@ import { largePart } from './on-disk/large-part.js';
 import { loadPart } from './on-disk/load-part.js';
 import { restartPart } from './on-disk/restart-part.js';
 import { operatorPart } from './operator/part.js';
+import { ordersPart } from './orders/part.js';
 import type { Part } from './part.js';
 import { relayPart } from './relay/part.js';
 import { Reporter } from './reporter.js';
@@ -54,6 +55,7 @@ export const parts: readonly Part[] = [
     crowdPart,
     relayPart,
     transfersPart,
+    ordersPart,
     archivePart,
     archiveFilesPart,
     capacityPart,
