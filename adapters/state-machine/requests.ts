@@ -30,7 +30,6 @@ export class Requests<State, Command, Result, Batch, Data> {
   private pendingReads: PendingRequest<State>[] = [];
   private turn: Subscription | null = null;
   private isHeld = false;
-  private readonly awaitingRelease: (() => void)[] = [];
 
   constructor(
     private readonly settings: StateMachineSettings<State, Command, Result, Batch, Data>,
@@ -76,13 +75,6 @@ export class Requests<State, Command, Result, Batch, Data> {
   release(): void {
     this.isHeld = false;
     this.propose();
-    for (const work of this.awaitingRelease.splice(0)) work();
-  }
-
-  /** Calls the work at the next `release`, or at once if commands are not held. */
-  afterRelease(work: () => void): void {
-    if (this.isHeld && this.send !== null) this.awaitingRelease.push(work);
-    else work();
   }
 
   changeConfig(config: ClusterConfig, receiver: Receiver<LogPosition>): void {
@@ -125,7 +117,6 @@ export class Requests<State, Command, Result, Batch, Data> {
     this.pendingReads = [];
     this.commands = [];
     this.proposals.end();
-    this.release();
   }
 
   private proposeConfig(

@@ -63,7 +63,7 @@ export interface StateMachine<State, Command, Result, Batch = readonly Command[]
    */
   readonly requests: Pick<
     Requests<State, Command, Result, Batch, Data>,
-    'dispatch' | 'read' | 'hold' | 'release' | 'afterRelease'
+    'dispatch' | 'read' | 'hold' | 'release'
   >;
   /**
    * Resolves with the position of the configuration when it is committed; see `toJointConsensus`.

@@ -9,14 +9,15 @@ import { Workload } from './workload.js';
 
 export interface Contender {
   readonly kind: 'disk' | 'memory' | 'postgres';
-  readonly folder: string;
+  /** The folder of a node, or the URL of Postgres. */
+  readonly place: string;
   readonly customers: number;
 }
 
-const { kind, folder, customers } = JSON.parse(process.argv[2] ?? '') as Contender;
+const { kind, place, customers } = JSON.parse(process.argv[2] ?? '') as Contender;
 const orders = await (kind === 'postgres'
-  ? postgresOrders(process.env['RXRAFT_BENCH_POSTGRES'] as string)
-  : appOrders(folder, kind === 'disk'));
+  ? postgresOrders(place)
+  : appOrders(place, kind === 'disk'));
 const workload = new Workload(orders, customers);
 
 for await (const line of createInterface({ input: process.stdin })) {

@@ -6,6 +6,8 @@ import { inFolder } from '../cluster/part.js';
 import type { LineProcess } from '../line-process.js';
 import { lineProcess } from '../line-process.js';
 import type { Context, Part } from '../part.js';
+import type { Postgres } from '../peers/postgres.js';
+import { postgresPeers } from '../peers/postgres.js';
 import { alternate } from '../rounds.js';
 import type { Row } from '../row.js';
 import { rowOf } from '../row.js';
@@ -20,10 +22,11 @@ const allOrders = 200_000;
 const maxInsertRounds = 5;
 const readsPerRound = 2000;
 
-const names = { disk: 'table on disk', memory: 'table in memory', postgres: 'Postgres' };
+interface Named extends Pick<Contender, 'kind' | 'place'> {
+  readonly name: string;
+}
 
-interface Running {
-  readonly kind: Contender['kind'];
+interface Running extends Named {
   readonly child: LineProcess;
 }
 
@@ -32,8 +35,6 @@ interface Case {
   readonly line: string;
   readonly rounds: number;
   readonly warmUp: number;
-  /** The aim of the table on disk, relative to Postgres. */
-  readonly least: number;
 }
 
 export const ordersPart: Part = {
@@ -43,9 +44,13 @@ export const ordersPart: Part = {
     inFolder(async (folder) => {
       const { rounds, share } = context.effort;
       const customers = (share * allOrders) / ordersPerCustomer;
-      const all = kinds(context).map((kind) => {
-        const contender: Contender = { kind, customers, folder: join(folder, kind) };
-        return { kind, child: lineProcess(process.execPath, [program, JSON.stringify(contender)]) };
+      const servers = await postgresPeers(folder, context);
+      const all = contenders(folder, servers, context).map((each) => {
+        const contender: Contender = { ...each, customers };
+        return {
+          ...each,
+          child: lineProcess(process.execPath, [program, JSON.stringify(contender)]),
+        };
       });
       try {
         const rows: Row[] = [];
@@ -53,16 +58,19 @@ export const ordersPart: Part = {
         return rows;
       } finally {
         await Promise.all(all.map(({ child }) => child.kill('SIGKILL')));
+        for (const each of servers) each.stop();
       }
     }),
 };
 
-function kinds({ note }: Context): Contender['kind'][] {
-  const all: Contender['kind'][] = ['memory'];
-  if (isBuiltin('node:sqlite')) all.unshift('disk');
-  else note('The table on disk is left out: it needs Node 22.13.');
-  if (process.env['RXRAFT_BENCH_POSTGRES']) all.push('postgres');
-  else note('Postgres is left out: set RXRAFT_BENCH_POSTGRES to the URL of a database.');
+function contenders(folder: string, servers: readonly Postgres[], { note }: Context): Named[] {
+  const all: Named[] = [
+    { name: 'table in memory', kind: 'memory', place: join(folder, 'memory') },
+    ...servers.map(({ name, url }): Named => ({ name, kind: 'postgres', place: url })),
+  ];
+  if (isBuiltin('node:sqlite')) {
+    all.unshift({ name: 'table on disk', kind: 'disk', place: join(folder, 'disk') });
+  } else note('The table on disk is left out: it needs Node 22.13.');
   return all;
 }
 
@@ -72,20 +80,14 @@ function cases(rounds: number, share: number): Case[] {
   const transactions = Math.ceil((share * allOrders) / ordersPerTransaction / insertRounds);
   const reads = Math.ceil(share * readsPerRound);
   return [
-    {
-      name: 'inserts',
-      line: `insert ${transactions}`,
-      rounds: insertRounds,
-      warmUp: 0,
-      least: 0.5,
-    },
-    { name: 'reads of ten', line: `read ${reads}`, rounds, warmUp: 2, least: 2 },
+    { name: 'inserts', line: `insert ${transactions}`, rounds: insertRounds, warmUp: 0 },
+    { name: 'reads of ten', line: `read ${reads}`, rounds, warmUp: 2 },
   ];
 }
 
-/** Compares each table with Postgres, if that runs. */
+/** Compares the first contender with each of the others. */
 async function measure(all: readonly Running[], each: Case, { progress }: Context): Promise<Row[]> {
-  const rates = await alternate(
+  const [own = [], ...others] = await alternate(
     all.map(
       ({ child }) =>
         async () =>
@@ -94,16 +96,9 @@ async function measure(all: readonly Running[], each: Case, { progress }: Contex
     each,
     (round) => progress(`${each.name}, round ${round} of ${each.rounds}`),
   );
-  const values = rates[all.findIndex(({ kind }) => kind === 'postgres')];
-  const baseline = values && { name: names.postgres, values };
-  return all.flatMap(({ kind }, at) => {
-    if (kind === 'postgres') return [];
-    const heading = {
-      part: 'orders',
-      case: `${each.name}, ${names[kind]}`,
-      unit: 'perSecond',
-    } as const;
-    const aim = { of: 'ratio', least: each.least } as const;
-    return rowOf(kind === 'disk' ? { ...heading, aim } : heading, rates[at] ?? [], baseline);
-  });
+  const heading = { part: 'orders', case: each.name, unit: 'perSecond' } as const;
+  if (all.length === 1) return [rowOf(heading, own)];
+  return all
+    .slice(1)
+    .map(({ name }, at) => rowOf(heading, own, { name, values: others[at] ?? [] }));
 }

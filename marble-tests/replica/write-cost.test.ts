@@ -7,7 +7,6 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { defineApp, table } from '../../adapters/app/index.js';
 import { Session } from '../../adapters/app/live/session.js';
-import { RunLimit } from '../../adapters/app/run/run-limit.js';
 import type { Packet } from '../../adapters/network/memory-network.js';
 import { synchronous } from '../../adapters/storage/disk/system.js';
 import { MemoryDisk } from '../../adapters/storage/memory-store.js';
@@ -29,39 +28,33 @@ function kindOf({ input }: Packet): string {
   return message.entries.length > 0 ? 'entry' : 'commit';
 }
 
-/** Its disks take 10 ms, and no heartbeat is due for 250 ms. `note` computes for `ms`. */
+const notes = app({
+  note: command(z.string(), ({ db }, key) => db.notes.set(key, { text: '' })),
+});
+
+/** Its disks take 10 ms, and no heartbeat is due for 250 ms. Each key has a page on the leader. */
 async function idleCluster() {
   const frames: string[] = [];
-  const runs: Record<string, number> = {};
-  let begin = 0;
-  const notes = app({
-    note: command(z.object({ key: z.string(), ms: z.number() }), ({ db }, { key, ms }) => {
-      runs[key] = cluster.virtual.now() - begin;
-      cluster.block(ms);
-      db.notes.set(key, { text: '' });
-    }),
-  });
-  const cluster: SteppedCluster<typeof notes> = new SteppedCluster(notes, {
+  const cluster = new SteppedCluster(notes, {
     writeMs: { a: 10, b: 10, c: 10 },
     heartbeatMs: 300,
     link: (from, to) => tap((packet) => frames.push(`${from}${to} ${kindOf(packet)}`)),
   });
-  const pages = new Map([...'xyz'].map((key) => [key, cluster.connect(key)]));
-  const note = (key: string, ms = 0) => pages.get(key)?.command.note({ key, ms });
+  const pages = new Map([...'xyz'].map((key) => [key, cluster.connect(key, ['a'])]));
+  const note = (key: string) => pages.get(key)?.command.note(key);
   await cluster.settle(Promise.all([...'xyz'].map(async (key) => note(key))));
   await cluster.pass(3000);
   frames.length = 0;
   await cluster.until(() => frames.length > 0);
   frames.length = 0;
-  begin = cluster.virtual.now();
   const writes = vi.spyOn(MemoryDisk.prototype, 'write');
   const syncsOf = (id: string) =>
     writes.mock.contexts.filter((disk) => disk === cluster.disks.get(id)).length;
-  const noteAt = (at: number, key: string, ms = 0) =>
-    new Promise((resolve) =>
-      cluster.virtual.schedule(() => void note(key, ms)?.then(resolve, resolve), at),
+  const noteAt = (at: number, key: string) =>
+    new Promise((resolve, reject) =>
+      cluster.virtual.schedule(() => void note(key)?.then(resolve, reject), at),
     );
-  return { cluster, frames, runs, note, noteAt, syncs: () => cluster.ids.map(syncsOf) };
+  return { cluster, frames, noteAt, syncs: () => cluster.ids.map(syncsOf) };
 }
 
 const entry = ['ab entry', 'ac entry', 'ba reply', 'ca reply'];
@@ -110,28 +103,9 @@ describe('a command of a page', () => {
   });
 });
 
-describe('commands that arrive during a write', () => {
-  it('run after it, under one watchdog, and share one sync', async () => {
-    const { cluster, runs, noteAt, syncs } = await idleCluster();
-    const watch = vi.spyOn(RunLimit.prototype, 'watch');
-    await cluster.settle(Promise.all([noteAt(0, 'x', 1), noteAt(2, 'y'), noteAt(5, 'z')]));
-    expect(runs).toEqual({ x: 0, y: 11, z: 11 });
-    expect(watch).toHaveBeenCalledTimes(2);
-    expect(syncs()).toEqual([2, 2, 2]);
-  });
-
-  it.each([0, 5])('run beside it if the last slice has taken %i ms', async (ms) => {
-    const { cluster, runs, noteAt } = await idleCluster();
-    await cluster.settle(Promise.all([noteAt(0, 'x', ms), noteAt(7, 'y')]));
-    expect(runs).toMatchObject({ x: 0, y: 7 });
-  });
-
-  it('reach the next leader if that write never ends', async () => {
-    const { cluster, noteAt } = await idleCluster();
-    cluster.disks.get('a')?.hold();
-    const outcomes = await cluster.settle(Promise.all([noteAt(0, 'x', 1), noteAt(2, 'y')]));
-    cluster.disks.get('a')?.release();
-    expect(outcomes).toEqual([undefined, undefined]);
-    expect(cluster.leading).not.toBe('a');
-  });
+it('commands that arrive during a write share the next one', async () => {
+  const { cluster, frames, noteAt, syncs } = await idleCluster();
+  await cluster.settle(Promise.all([noteAt(0, 'x'), noteAt(2, 'y'), noteAt(5, 'z')]));
+  expect(syncs()).toEqual([2, 2, 2]);
+  expect(frames.filter((frame) => frame.endsWith('entry'))).toHaveLength(4);
 });

@@ -35,8 +35,6 @@ export interface Leader {
   /** Calls the work earlier if the node no longer leads. */
   wait(ms: number, work: () => void): void;
   log(transaction: Uint8Array, receiver: Receiver<Uint8Array>): void;
-  /** Calls the work when the log can begin its next write, or this node no longer leads. */
-  afterWrite(work: () => void): void;
 }
 
 /** Emits the result of the job when its writes are applied. */
@@ -55,7 +53,6 @@ export function leaderOf({ id, tracker, scheduler, log: { requests } }: NodeView
     wait: (ms, work) =>
       void timer(ms, scheduler).pipe(takeUntil(lost$)).subscribe({ complete: work }),
     log: (command, receiver) => requests.dispatch({ requestId: null, command }, receiver),
-    afterWrite: (work) => requests.afterRelease(work),
   };
 }
 

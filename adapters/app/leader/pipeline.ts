@@ -64,7 +64,6 @@ export class TransactionPipeline {
   private draft: Draft | null = null;
   /** A slice is scheduled or running, or a slow one waits for its commit. */
   private isBusy = false;
-  private lastSliceMs = 0;
   private readonly links = new Links();
   private readonly slices: Slices;
   private readonly rounds: AttemptRounds;
@@ -137,17 +136,9 @@ export class TransactionPipeline {
     if (!this.isBusy) this.resume();
   }
 
-  /**
-   * The jobs that arrive during a write share the next slice, and so one watchdog and one
-   * transaction. After a longer slice they do not wait, so that their code runs beside the write.
-   * In a marble diagram a slice takes no time, so there is nothing to share.
-   */
   private resume(): void {
     this.isBusy = this.jobs.length > 0 && this.pauses === 0;
-    if (!this.isBusy) return;
-    const run = (): void => this.slices.runLater(this.runSlice);
-    if (this.lastSliceMs > 0 && this.lastSliceMs < runTimes.briefMs) this.leader.afterWrite(run);
-    else run();
+    if (this.isBusy) this.slices.runLater(this.runSlice);
   }
 
   private readonly runSlice = (slice: TimeSlice): void => {
@@ -162,8 +153,7 @@ export class TransactionPipeline {
     const done: Done[] = [];
     const failed: Failed[] = [];
     const stop = runLimit.watch('a transaction', () => this.runJobs(slice, done, failed));
-    this.lastSliceMs = slice.spentMs;
-    const isSlow = this.lastSliceMs >= runTimes.slowMs;
+    const isSlow = slice.spentMs >= runTimes.slowMs;
     const { branch } = this;
     this.jobs = this.jobs.slice(done.length + failed.length);
     if (stop !== null) this.onStopped(stop);

@@ -13,8 +13,6 @@ export const runTimes = {
   defaultLimitMs: 10 * second,
   /** Code gets this much time beyond the limit to unwind, before the watchdog stops it. */
   unwindMs: second,
-  /** Below this length, a slice gains more from waiting for further jobs than from starting. */
-  briefMs: 4,
   /** A run of this length gets a warning. A few times as long, it would start an election. */
   slowMs: 100,
   /** After slow work, other work has the leader for this part of its time. */
