@@ -45,16 +45,20 @@ const pooledBytes = { least: 65, most: 1024, buffer: 8192 };
 let pool = new ArrayBuffer(0);
 let poolEnd = 0;
 
-/** A copy that may share its buffer with others. Copy it again to keep it for long. */
-export function briefCopyOf(record: StoredRecord): StoredRecord {
-  const { length } = record;
-  if (length < pooledBytes.least || length > pooledBytes.most) return record.slice();
+/** Zeros that may share their buffer with other bytes. Copy them to keep them for long. */
+export function briefBytes(length: number): Uint8Array {
+  if (length < pooledBytes.least || length > pooledBytes.most) return new Uint8Array(length);
   if (poolEnd + length > pool.byteLength) {
     pool = new ArrayBuffer(pooledBytes.buffer);
     poolEnd = 0;
   }
-  const copy = new Uint8Array(pool, poolEnd, length);
   poolEnd += length;
+  return new Uint8Array(pool, poolEnd - length, length);
+}
+
+/** A copy in `briefBytes`. */
+export function briefCopyOf(record: StoredRecord): StoredRecord {
+  const copy = briefBytes(record.length);
   copy.set(record);
   return copy;
 }

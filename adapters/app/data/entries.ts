@@ -66,8 +66,10 @@ export function indexChanges(
 ): IndexChange[] {
   const changes: IndexChange[] = [];
   for (const index of table.indexes) {
-    const [old, next] = [entriesOf(index, id, before), entriesOf(index, id, after)];
-    const [removed, added] = [without(old, next), without(next, old)];
+    const old = entriesOf(index, id, before);
+    const next = entriesOf(index, id, after);
+    const removed = without(old, next);
+    const added = without(next, old);
     for (let at = 0; at < Math.max(removed.length, added.length); at += 1) {
       changes.push({ index, removed: removed[at] ?? null, added: added[at] ?? null });
     }
@@ -75,8 +77,9 @@ export function indexChanges(
   return changes;
 }
 
-function without(entries: readonly Fields[], others: readonly Fields[]): Fields[] {
-  if (others.length <= 1) return entries.filter(({ key }) => key !== others[0]?.key);
+function without(entries: readonly Fields[], others: readonly Fields[]): readonly Fields[] {
+  if (entries.length === 0 || others.length === 0) return entries;
+  if (others.length === 1) return entries.filter(({ key }) => key !== others[0]?.key);
   const keys = new Set(others.map(({ key }) => key));
   return entries.filter(({ key }) => !keys.has(key));
 }

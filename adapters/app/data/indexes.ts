@@ -94,8 +94,12 @@ export class Indexes implements Derivation {
   }
 
   keysOf(change: Change): Key[] {
-    const changes = changesOf(this.tableAt(change.key), change);
-    return changes.flatMap(({ removed, added }) => [removed?.key ?? [], added?.key ?? []].flat());
+    const keys: Key[] = [];
+    for (const { removed, added } of changesOf(this.tableAt(change.key), change)) {
+      if (removed !== null) keys.push(removed.key);
+      if (added !== null) keys.push(added.key);
+    }
+    return keys;
   }
 
   *load(keys: Records, derived: Records): Generator<void, void> {

@@ -224,7 +224,8 @@ export class Selected implements Selection<unknown, unknown> {
   }
 
   #entryOf(found: StoredRecord): [string, unknown] {
-    return [textOfKey(this.#idOf(found)), this.#recordOf(found)];
+    const id = this.#idOf(found);
+    return [textOfKey(id), this.#recordOf(found, id)];
   }
 
   #idOf(found: StoredRecord): Key {
@@ -232,12 +233,12 @@ export class Selected implements Selection<unknown, unknown> {
     return keyOf(found).slice(index === null ? table.prefix.length : revisionOf(found));
   }
 
-  #recordOf(found: StoredRecord): unknown {
-    const { index, reader } = this.#source;
+  #recordOf(found: StoredRecord, id?: Key): unknown {
+    const { index, reader, table } = this.#source;
     if (index === null) return readRow(this.#source, found);
     // The entry and its record count as one.
     reader.cost -= 1;
-    return readRow(this.#source, reader.get(this.#recordKeyOf(found)));
+    return readRow(this.#source, reader.get(table.prefix + (id ?? this.#idOf(found))));
   }
 }
 

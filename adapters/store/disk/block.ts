@@ -9,6 +9,7 @@
 import type { Key } from '../keys.js';
 import type { Fields, StoredRecord } from '../record.js';
 import {
+  briefBytes,
   compareAt,
   expiryAt,
   fieldsOf,
@@ -33,7 +34,7 @@ export interface Link {
 }
 
 export function itemOf(fields: Fields): Uint8Array {
-  const item = new Uint8Array(1 + sizeOf(fields));
+  const item = briefBytes(1 + sizeOf(fields));
   writeRecord(item, 1, fields);
   return item;
 }
@@ -56,15 +57,22 @@ export class Block {
     private bytes: Uint8Array,
   ) {
     let at = firstItemAt;
-    for (let left = readInteger(bytes, 1, 2); left > 0; left -= 1) {
+    for (let left = read16(bytes, 1); left > 0; left -= 1) {
       this.offsets.push((at += 1 + sizeAt(bytes, at + 1)));
     }
   }
 
   static of(id: number, isInner: boolean, items: readonly Uint8Array[]): Block {
-    const block = new Block(id, new Uint8Array(blockBytes).fill(Number(isInner), 0, 1));
-    for (const item of items) block.splice(block.count, 0, item);
-    return block;
+    const usedBytes = items.reduce((sum, { length }) => sum + length, firstItemAt);
+    const bytes = new Uint8Array(Math.max(usedBytes, blockBytes));
+    bytes[0] = Number(isInner);
+    write16(bytes, 1, items.length);
+    let at = firstItemAt;
+    for (const item of items) {
+      bytes.set(item, at);
+      at += item.length;
+    }
+    return new Block(id, bytes);
   }
 
   get isInner(): boolean {
@@ -135,9 +143,9 @@ export class Block {
     const { bytes } = this;
     const at = this.offsetOf(place + 1) - linkBytes;
     return {
-      id: readInteger(bytes, at, 6),
-      checksum: readInteger(bytes, at + 6, 4),
-      amount: readInteger(bytes, at + 10, 6),
+      id: read48(bytes, at),
+      checksum: read32(bytes, at + 6),
+      amount: read48(bytes, at + 10),
     };
   }
 
@@ -167,7 +175,7 @@ export class Block {
     this.bytes[at] = 0;
     this.bytes.set(record, at + 1);
     this.offsets.push(end);
-    writeInteger(this.bytes, 1, 2, this.count);
+    write16(this.bytes, 1, this.count);
   }
 
   /** Whether the item is a record of the same size. */
@@ -182,7 +190,8 @@ export class Block {
   /** Removes items, and copies one into their place. */
   splice(place: number, removed: number, item?: Uint8Array): void {
     const { offsets, usedBytes } = this;
-    const [start, end] = [this.offsetOf(place), this.offsetOf(place + removed)];
+    const start = this.offsetOf(place);
+    const end = this.offsetOf(place + removed);
     const growth = (item?.length ?? 0) - (end - start);
     if (usedBytes + growth > this.bytes.length) {
       const old = this.bytes;
@@ -200,7 +209,7 @@ export class Block {
       bytes.set(item, start);
       if (removed !== 1) offsets.splice(place, removed, start);
     }
-    writeInteger(bytes, 1, 2, this.count);
+    write16(bytes, 1, this.count);
     if (bytes.length > this.usedBytes + 2 * blockBytes) this.bytes = this.page.slice();
   }
 
@@ -211,23 +220,35 @@ export class Block {
 
 function writeLink(bytes: Uint8Array, end: number, { id, checksum, amount }: Link): void {
   const at = end - linkBytes;
-  writeInteger(bytes, at, 6, id);
-  writeInteger(bytes, at + 6, 4, checksum);
-  writeInteger(bytes, at + 10, 6, amount);
+  write48(bytes, at, id);
+  write32(bytes, at + 6, checksum);
+  write48(bytes, at + 10, amount);
 }
 
-/** For an even length. */
-function readInteger(bytes: Uint8Array, at: number, length: number): number {
-  let value = 0;
-  for (let each = at; each < at + length; each += 2) {
-    value = value * 0x10000 + (((bytes[each] as number) << 8) | (bytes[each + 1] as number));
-  }
-  return value;
+function read16(bytes: Uint8Array, at: number): number {
+  return ((bytes[at] as number) << 8) | (bytes[at + 1] as number);
 }
 
-function writeInteger(bytes: Uint8Array, at: number, length: number, value: number): void {
-  for (let each = at + length - 1, rest = value; each >= at; each -= 1) {
-    bytes[each] = rest;
-    rest = Math.floor(rest / 256);
-  }
+function read32(bytes: Uint8Array, at: number): number {
+  return read16(bytes, at) * 2 ** 16 + read16(bytes, at + 2);
+}
+
+function read48(bytes: Uint8Array, at: number): number {
+  return read32(bytes, at) * 2 ** 16 + read16(bytes, at + 4);
+}
+
+/** Like the longer ones, it writes the lowest bits of the value. */
+function write16(bytes: Uint8Array, at: number, value: number): void {
+  bytes[at] = value >>> 8;
+  bytes[at + 1] = value;
+}
+
+function write32(bytes: Uint8Array, at: number, value: number): void {
+  write16(bytes, at, value >>> 16);
+  write16(bytes, at + 2, value);
+}
+
+function write48(bytes: Uint8Array, at: number, value: number): void {
+  write16(bytes, at, value / 2 ** 32);
+  write32(bytes, at + 2, value);
 }

@@ -26,6 +26,16 @@ const maxReadMs = 1;
  */
 export const longRead = { ms: 0.2, bytesPerMs: 200_000, share: 0.1 };
 
+/** A full cache shrinks to this share of its limit. */
+const keptShare = 15 / 16;
+
+interface Cached {
+  readonly block: Block;
+  readonly bytes: number;
+  /** It was used since it moved to the end of the cache. */
+  isUsed: boolean;
+}
+
 export class Pages {
   /** Counts the reads that have waited for a disk on which `fetch` saves time. */
   waits = 0;
@@ -35,10 +45,9 @@ export class Pages {
   /** The blocks of the commits that are under way, with the newest commit of each. */
   private readonly writing = new Map<number, { block: Block; batch: PageBatch }>();
   private written: Promise<void> = Promise.resolve();
-  /** The cache. When `young` has half of its limit, it replaces `old`. */
-  private young = new Map<number, Block>();
-  private old = new Map<number, Block>();
-  private youngBytes = 0;
+  /** The oldest block is first. A changed block is either missing here, or the same object. */
+  private readonly cache = new Map<number, Cached>();
+  private cachedBytes = 0;
   private readonly unused = new Set<number>();
   private readonly retired: number[] = [];
   private readonly freed: number[] = [];
@@ -75,9 +84,12 @@ export class Pages {
   read(link: Link, isKept = true): Block {
     this.requireIntact();
     const { id } = link;
-    const held = this.changed.get(id) ?? this.writing.get(id)?.block ?? this.young.get(id);
-    if (held !== undefined) return held;
-    const block = this.old.get(id) ?? this.load(link);
+    const cached = this.cache.get(id);
+    if (cached !== undefined) {
+      cached.isUsed ||= isKept;
+      return cached.block;
+    }
+    const block = this.changed.get(id) ?? this.writing.get(id)?.block ?? this.load(link);
     if (isKept) this.keep(block);
     return block;
   }
@@ -116,6 +128,7 @@ export class Pages {
     if (!this.changed.has(block.id)) {
       this.changed.set(block.id, block);
       this.changedBytes += block.page.length;
+      this.keep(block);
     }
     block.checksum = null;
     return block;
@@ -183,12 +196,12 @@ export class Pages {
   async close(): Promise<void> {
     this.isEnded = true;
     await this.written;
-    for (const blocks of [this.changed, this.writing, this.young, this.old]) blocks.clear();
+    for (const blocks of [this.changed, this.writing, this.cache]) blocks.clear();
     await this.file.close();
   }
 
   private has(id: number): boolean {
-    return this.young.has(id) || this.old.has(id) || this.changed.has(id) || this.writing.has(id);
+    return this.cache.has(id) || this.changed.has(id) || this.writing.has(id);
   }
 
   private dropUnused(): void {
@@ -232,13 +245,20 @@ export class Pages {
     throw new FileFault();
   }
 
+  /** A full cache drops its oldest blocks, and moves the used ones among them to its end. */
   private keep(block: Block): void {
-    if (!this.young.has(block.id)) this.youngBytes += block.page.length;
-    this.young.set(block.id, block);
-    if (2 * this.youngBytes < pageLimits.cacheBytes) return;
-    this.old = this.young;
-    this.young = new Map();
-    this.youngBytes = 0;
+    const { cache } = this;
+    const bytes = block.page.length;
+    this.cachedBytes += bytes - (cache.get(block.id)?.bytes ?? 0);
+    cache.set(block.id, { block, bytes, isUsed: true });
+    if (this.cachedBytes <= pageLimits.cacheBytes) return;
+    for (const [id, cached] of cache) {
+      if (this.cachedBytes <= keptShare * pageLimits.cacheBytes) return;
+      cache.delete(id);
+      if (cached.isUsed) cache.set(id, cached);
+      else this.cachedBytes -= cached.bytes;
+      cached.isUsed = false;
+    }
   }
 
   private fail(error: unknown): void {
