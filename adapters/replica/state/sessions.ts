@@ -234,6 +234,8 @@ function truncate(result: Answer['result']): Answer['result'] {
 /** FNV-1a with 32 bits. It detects mistakes, not attacks. */
 export function digestOf(bytes: Uint8Array): number {
   let digest = 0x811c9dc5;
-  for (const byte of bytes) digest = Math.imul(digest ^ byte, 0x01000193);
+  for (let at = 0; at < bytes.length; at += 1) {
+    digest = Math.imul(digest ^ (bytes[at] as number), 0x01000193);
+  }
   return digest >>> 0;
 }
