@@ -1,10 +1,10 @@
 /** What one write costs an idle cluster. Each further frame or sync slows a single caller down. */
 import { fstatSync, statSync } from 'node:fs';
-import type { FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import { tap } from 'rxjs';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
+import { Client } from '../../adapters/app/client/client.js';
 import { defineApp, table } from '../../adapters/app/index.js';
 import { Session } from '../../adapters/app/live/session.js';
 import type { Packet } from '../../adapters/network/memory-network.js';
@@ -40,9 +40,9 @@ async function idleCluster() {
     heartbeatMs: 300,
     link: (from, to) => tap((packet) => frames.push(`${from}${to} ${kindOf(packet)}`)),
   });
-  const pages = new Map([...'xyz'].map((key) => [key, cluster.connect(key, ['a'])]));
+  const pages = new Map(['x', 'y', 'z'].map((key) => [key, cluster.connect(key, ['a'])]));
   const note = (key: string) => pages.get(key)?.command.note(key);
-  await cluster.settle(Promise.all([...'xyz'].map(async (key) => note(key))));
+  await cluster.settle(Promise.all(['x', 'y', 'z'].map(async (key) => note(key))));
   await cluster.pass(3000);
   frames.length = 0;
   await cluster.until(() => frames.length > 0);
@@ -64,15 +64,13 @@ describe('a command of a page', () => {
   it('takes one sync on each node, four frames for its entry and four for its commit', async () => {
     const { cluster, frames, noteAt, syncs } = await idleCluster();
     const received = vi.spyOn(Session.prototype, 'receive');
-    const sent = [...cluster['sessions'].get('a')!['users'].values()]
-      .flatMap(({ sessions }) => [...sessions])
-      .map(({ peer }) => vi.spyOn(peer, 'send'));
+    const answered = vi.spyOn(Client.prototype, 'onStep');
     await cluster.settle(noteAt(0, 'x'));
     await cluster.pass(100);
     expect(syncs()).toEqual([1, 1, 1]);
     expect(frames).toEqual([...entry, ...commit]);
     expect(received).toHaveBeenCalledTimes(1);
-    expect(sent.flatMap(({ mock }) => mock.calls.flat(2))).toHaveLength(1);
+    expect(answered.mock.calls.flat(2)).toHaveLength(1);
   });
 
   it('carries the commit of the command just before it', async () => {
@@ -94,8 +92,7 @@ describe('a command of a page', () => {
     // No write waits for this file, and it is not synced.
     const { ino } = statSync(join(folder, 'acknowledged'));
     const [writes = 0, ...syncs] = spies.map(
-      ({ mock }) =>
-        (mock.contexts as FileHandle[]).filter(({ fd }) => fstatSync(fd).ino !== ino).length,
+      ({ mock }) => mock.contexts.filter(({ fd }) => fstatSync(fd).ino !== ino).length,
     );
     // A new leader has a few entries of its own.
     expect(Math.floor(writes / 10)).toBe(2);

@@ -28,12 +28,12 @@ describe('the cache of pages', () => {
   async function coldPages() {
     expect(Math.floor(pageLimits.cacheBytes / blockBytes)).toBe(16);
     const file = new MemoryFile();
-    const writer = new Pages(file.connect(), expect.unreachable);
+    const writer = new Pages(file.connect(), () => expect.unreachable());
     const links = Array.from({ length: 100 }, () =>
       writer.seal({ id: writer.create(false, []).id, checksum: 0, amount: 0 }),
     );
     await writer.commit(null);
-    const pages = new Pages(file.connect(), expect.unreachable, writer.nextId);
+    const pages = new Pages(file.connect(), () => expect.unreachable(), writer.nextId);
     const misses = (wanted: readonly Link[]): number => {
       const before = file.reads;
       for (const link of wanted) pages.read(link);
