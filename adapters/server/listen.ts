@@ -40,9 +40,9 @@ export const httpTimeouts = {
  * Resolves with a server that listens and does not handle requests yet. Rejects with a ListenError.
  * With `tls` it is an HTTPS server.
  */
-export function listen(address: string, tls?: TlsOptions): Promise<Server> {
+export async function listen(address: string, tls?: TlsOptions): Promise<Server> {
   // An import of node:http also loads Node's WebSocket, which takes longer than Node's own start.
-  const http = process.getBuiltinModule('node:http');
+  const http = process.getBuiltinModule?.('node:http') ?? (await import('node:http'));
   const server =
     tls === undefined
       ? http.createServer(httpTimeouts)
