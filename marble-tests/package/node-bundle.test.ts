@@ -1,6 +1,6 @@
 /** Node gets the library from a bundle, which must not differ from the single modules. */
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 
 const root = new URL('../../', import.meta.url);
@@ -34,4 +34,9 @@ it('has the same exports, and each class and function only once', () => {
   const ofModules = exportsOf(targets.map((target) => target.default));
   expect(ofModules.length).toBeGreaterThan(targets.length);
   expect(exportsOf(targets.map((target) => target.node))).toEqual(ofModules);
+});
+
+it('has no file such as app.client.js, which React Router empties on the server', () => {
+  const names = readdirSync(new URL('dist/bundles/library', root));
+  expect(names.filter((name) => /\.(client|server)\./.test(name))).toEqual([]);
 });
