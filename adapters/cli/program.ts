@@ -126,7 +126,11 @@ function addServerCommands(program: Command): void {
       process.exitCode = await start({
         program: fileURLToPath(new URL('../../adapters/cli/main.js', import.meta.url)),
         data: resolve(flags.data),
-        ...{ members, nodeArgs, origins, stop$, areDefault },
+        members,
+        nodeArgs,
+        origins,
+        stop$,
+        areDefault,
         pagePort: flags.page ?? (areDefault ? 7100 : 0),
         print: (text) => process.stdout.write(text),
         printError: (text) => process.stderr.write(text),

@@ -1,5 +1,5 @@
 /**
- * The value of `$chain`: a random id of the leader, and the number of a transaction. A negative
+ * The value of `$chain`: the id of a branch, and the number of a transaction in it. A negative
  * id is the mark of a leader that knows triggers. It sets the mark once no member has an older
  * release, and always if the data has triggers. Each write of an older leader removes it.
  * store/app-data.ts recognizes an app by this value.
@@ -8,9 +8,9 @@ import type { Change } from '../../store/index.js';
 import { numberBytes, readNumber, valueOf, writeNumber } from '../../store/index.js';
 import { ownKeys } from './layout.js';
 
-export function linkOf(leader: number, transaction: number, hasMark: boolean): Uint8Array {
+export function linkOf(branch: number, transaction: number, hasMark: boolean): Uint8Array {
   const link = new Uint8Array(2 * numberBytes);
-  writeNumber(link, 0, hasMark ? -1 - leader : leader);
+  writeNumber(link, 0, hasMark ? -1 - branch : branch);
   writeNumber(link, numberBytes, transaction);
   return link;
 }

@@ -17,21 +17,13 @@ import type { Write } from './draft.js';
 import { Draft } from './draft.js';
 import { PendingWrites } from './pending-writes.js';
 
-/** The values of `$chain` for one run of a node. None occurs twice. */
-export class Links {
-  private readonly id = randomInteger();
-  private count = 0;
-
-  next(hasMark: boolean): Uint8Array {
-    return linkOf(this.id, (this.count += 1), hasMark);
-  }
-}
-
 /** Drafts that follow each other, and are not applied yet. */
 export class Branch {
   private readonly writes = new PendingWrites();
+  private readonly id = randomInteger();
+  private links = 0;
   private last: Uint8Array | null;
-  private secretNames: Uint8Array | null;
+  private readonly secretNames: Uint8Array | null;
   private hasTriggers: boolean;
   private drafts = 0;
   private bytes = 0;
@@ -40,7 +32,6 @@ export class Branch {
   constructor(
     private readonly state: AppState,
     private readonly reporting: TriggerReporting,
-    private readonly links: Links = new Links(),
   ) {
     const record = state.store.keys.get(ownKeys.chain);
     this.last = record && valueOf(record).slice();
@@ -73,14 +64,13 @@ export class Branch {
   link(writes: readonly Write[]): Uint8Array {
     this.hasTriggers ||= writes.some(({ key }) => key === ownKeys.triggers);
     const hasMark = this.hasTriggers || this.state.triggers.hasNoOlderMember(this.last);
-    const id = this.links.next(hasMark);
+    const id = linkOf(this.id, (this.links += 1), hasMark);
     const checks = [{ key: ownKeys.chain, expected: this.last }];
     const operations: Operation[] = [];
     // No node may have a secret before it has the name of its table.
-    if (this.secretNames !== null) {
+    if (this.links === 1 && this.secretNames !== null) {
       const value = this.secretNames;
       operations.push({ type: 'put', key: ownKeys.secrets, value, ttlMs: 0, lease: 0 });
-      this.secretNames = null;
     }
     for (const { key, fields, isReplaced } of writes) {
       if (isReplaced || isIndexKey(key)) continue;

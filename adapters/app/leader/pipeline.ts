@@ -19,7 +19,7 @@ import { updateTriggers } from './trigger-entries.js';
 import { Announcements } from './announcements.js';
 import type { Work } from './attempts.js';
 import { AttemptRounds } from './attempts.js';
-import { Branch, Links } from './branch.js';
+import { Branch } from './branch.js';
 import { decodeList } from './calls.js';
 import { CodeRunner } from './code-runner.js';
 import type { Draft } from './draft.js';
@@ -64,7 +64,6 @@ export class TransactionPipeline {
   private draft: Draft | null = null;
   /** A slice is scheduled or running, or a slow one waits for its commit. */
   private isBusy = false;
-  private readonly links = new Links();
   private readonly slices: Slices;
   private readonly rounds: AttemptRounds;
   private readonly runner: CodeRunner;
@@ -180,7 +179,7 @@ export class TransactionPipeline {
     const reporting = { statistics, runLimit, clock: this.leader.scheduler };
     for (const job of this.jobs) {
       try {
-        const branch = (this.branch ??= state.read(() => new Branch(state, reporting, this.links)));
+        const branch = (this.branch ??= state.read(() => new Branch(state, reporting)));
         const draft = (this.draft = branch.newDraft());
         done.push({ job, draft, result: state.read(() => job.work(draft)) });
         branch.keep(draft);
