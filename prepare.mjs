@@ -10,7 +10,7 @@ import { basename, join, resolve } from 'node:path';
 // The build of a container has no documents.
 const hasDocs = existsSync('docs');
 const reference = hasDocs ? ['reference'] : [];
-const outputs = hasDocs ? ['dist', 'docs/reference', 'llms.txt'] : ['dist'];
+const outputs = hasDocs ? ['dist', 'docs/reference/api', 'llms.txt'] : ['dist'];
 
 /**
  * Bun gives a package from git none of its build tools. They go into a copy, because here they

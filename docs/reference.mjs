@@ -1,5 +1,5 @@
 /**
- * `npm run reference`: writes a page for each import path into `docs/reference`, from the doc
+ * `npm run reference`: writes a page for each import path into `docs/reference/api`, from the doc
  * comments, and `llms.txt` in the form of https://llmstxt.org.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
@@ -25,7 +25,7 @@ const typedoc = await Application.bootstrapWithPlugins({
   logLevel: 'Warn',
   entryPoints: imports.map(({ source }) => source),
   tsconfig: 'tsconfig.build.json',
-  out: 'docs/reference',
+  out: 'docs/reference/api',
   readme: 'none',
   router: 'module',
   flattenOutputFiles: true,
@@ -90,7 +90,7 @@ function importLine({ name, children }) {
     ),
   );
   const names = values.filter((child) => !child.isDeprecated()).map((child) => child.name);
-  return `- [${name}](docs/reference/${name.replaceAll('/', '.')}.md): ${names.sort().join(', ')}`;
+  return `- [${name}](docs/reference/api/${name.replaceAll('/', '.')}.md): ${names.sort().join(', ')}`;
 }
 
 /** A broken link fails the tests of the documents, but not an installation. */

@@ -1,4 +1,4 @@
-# Three nodes of the key-value store on one machine, in containers. See docs/OPERATING.md.
+# Three nodes of the key-value store on one machine, in containers. See docs/guides/cluster.md.
 x-node: &node
   build: ..
   command: node --discover rxraft --expect 3 --listen 0.0.0.0:7101 --data /data/rxraft --insecure

@@ -1,4 +1,4 @@
-# Three nodes of the key-value store, each with a disk of its own. See docs/OPERATING.md.
+# Three nodes of the key-value store, each with a disk of its own. See docs/guides/cluster.md.
 apiVersion: v1
 kind: Service
 metadata:

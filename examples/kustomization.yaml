@@ -1,4 +1,4 @@
-# kubernetes.yaml with certificates: kubectl apply -k examples. See docs/OPERATING.md.
+# kubernetes.yaml with certificates: kubectl apply -k examples. See docs/guides/cluster.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [kubernetes.yaml]

@@ -1,6 +1,6 @@
 /** Checks that the files, headings, tests and functions that documents name exist. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 
@@ -20,9 +20,12 @@ function rowsOf(text: string): string[][] {
     );
 }
 
-const pages = ['README.md', ...readdirSync(join(root, 'docs')).map((name) => `docs/${name}`)];
+const manual = readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' })
+  .map((name) => `docs/${name.replaceAll(sep, '/')}`)
+  .filter((page) => page.endsWith('.md') && !page.startsWith('docs/reference/api/'));
+const pages = ['README.md', 'CHANGELOG.md', 'adapters/README.md', ...manual];
 
-describe.each(pages.filter((page) => page.endsWith('.md')))('%s', (page) => {
+describe.each(pages)('%s', (page) => {
   it('has links to files and headings that exist', () => {
     const links = [...read(page).matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]+))?\)/g)];
     const missing = links.filter(([, path = '', heading]) => {
@@ -48,15 +51,25 @@ it('README.md fits on one page', () => {
   expect(read('README.md').split('\n').length).toBeLessThan(135);
 });
 
-it('README.md links to each page of the manual', () => {
-  const readme = read('README.md');
-  const manual = pages.filter((page) => /^docs\/.*\.md$/.test(page));
-  expect(manual.filter((page) => !readme.includes(`(${page})`))).toEqual([]);
+it('the index links to each page of the manual', () => {
+  const index = read('docs/README.md');
+  const unlisted = manual.filter((page) => !index.includes(`(${page.slice('docs/'.length)})`));
+  expect(unlisted).toEqual(['docs/README.md']);
 });
 
-it('docs/ARCHITECTURE.md quotes the node and its duties as they are', () => {
+it.each(manual.filter((page) => page.startsWith('docs/guides/')))(
+  '%s names no earlier release',
+  (page) => {
+    const prose = read(page).replace(/^```[^]*?^```/gm, '');
+    const release =
+      /\b(?:of|in|from|since|to|release) 0\.[1-5](?![\d.]\d|\d| (?:m?s|seconds))|(?:earlier|older) release/gi;
+    expect(prose.match(release)).toBeNull();
+  },
+);
+
+it('docs/internals/architecture.md quotes the node and its duties as they are', () => {
   const [node, machine, duty] =
-    read('docs/ARCHITECTURE.md').match(/(?<=```ts\n)[^]*?(?=```)/g) ?? [];
+    read('docs/internals/architecture.md').match(/(?<=```ts\n)[^]*?(?=```)/g) ?? [];
   const codeOf = (text = 'missing'): string => text.replace(/\/\*\*[^]*?\*\/|\s+/g, '');
   expect(node).toContain('loop(');
   expect(codeOf(read('adapters/replica/node.ts'))).toContain(codeOf(node));
@@ -64,13 +77,18 @@ it('docs/ARCHITECTURE.md quotes the node and its duties as they are', () => {
   expect(read('adapters/replica/duties/duty.ts')).toContain(duty);
 });
 
-it.each(['README.md', 'docs/OPERATING.md'])('%s installs the file that npm pack makes', (page) => {
-  const { version } = JSON.parse(read('package.json')) as { version: string };
-  expect(new Set(read(page).match(/rxraft-\S+\.tgz/g))).toEqual(new Set([`rxraft-${version}.tgz`]));
-});
+it.each(['README.md', 'docs/guides/cluster.md'])(
+  '%s installs the file that npm pack makes',
+  (page) => {
+    const { version } = JSON.parse(read('package.json')) as { version: string };
+    expect(new Set(read(page).match(/rxraft-\S+\.tgz/g))).toEqual(
+      new Set([`rxraft-${version}.tgz`]),
+    );
+  },
+);
 
-describe('docs/RAFTBARE.md', () => {
-  const text = read('docs/RAFTBARE.md');
+describe('docs/reference/raftbare.md', () => {
+  const text = read('docs/reference/raftbare.md');
 
   it('has names that exist', () => {
     const folders = [

@@ -1,6 +1,6 @@
 /**
  * Storage in a browser: each batch of actions is one IndexedDB transaction with strict durability.
- * A Web Lock ensures that only one page or worker has a database open. docs/BROWSERS.md lists what
+ * A Web Lock ensures that only one page or worker has a database open. docs/guides/browsers.md lists what
  * browsers guarantee.
  */
 import { validateNodeId } from '../../lib/cluster-config.js';

@@ -1,4 +1,4 @@
-/** Builds the files of docs/ANGULAR.md in a new project of the current Angular, and runs it. */
+/** Builds the files of docs/guides/angular.md in a project of the current Angular, and runs it. */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { chromium } from './chromium.js';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const [port, nodePort] = await freePorts(2);
 const origin = `http://127.0.0.1:${port}`;
-const manual = readFileSync(join(root, 'docs/ANGULAR.md'), 'utf8')
+const manual = readFileSync(join(root, 'docs/guides/angular.md'), 'utf8')
   .replaceAll('3000', String(port))
   .replace('startApp(seats)', `startApp(seats, { listen: '127.0.0.1:${nodePort}' })`);
 const [, build = '', serve = ''] = /```sh\n(.*)\n(.*)\n```/.exec(manual) ?? [];
@@ -92,7 +92,8 @@ beforeAll(async () => {
      npm install --no-audit @angular/cli@$v @angular/build@$v @angular/ssr@$v zone.js zod ../*.tgz`,
     folder,
   );
-  const seats = filesOf(readFileSync(join(root, 'docs/APPS.md'), 'utf8'))['seats.ts'] ?? '';
+  const seats =
+    filesOf(readFileSync(join(root, 'docs/guides/app-data.md'), 'utf8'))['seats.ts'] ?? '';
   const files = { ...filesOf(manual), ...ownFiles, 'seats.ts': seats };
   for (const [name, code] of Object.entries(files)) writeFileSync(join(project, name), code);
   for (const [name, code] of Object.entries(additions)) appendFileSync(join(project, name), code);

@@ -1,4 +1,4 @@
-/** The organizations of docs/LOGIN.md on three nodes. Each page uses two of them. */
+/** The organizations of docs/guides/login.md on three nodes. Each page uses two of them. */
 import type { IncomingMessage, RequestListener, Server } from 'node:http';
 import { createServer } from 'node:http';
 import { text as textOf } from 'node:stream/consumers';
@@ -11,7 +11,7 @@ import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 import { chromium } from './chromium.js';
 
-const guide = new Snippets('docs/LOGIN.md', 'organizations');
+const guide = new Snippets('docs/guides/login.md', 'organizations');
 const [, , plans = '', server = ''] = guide.programs;
 
 afterAll(() => guide.remove());

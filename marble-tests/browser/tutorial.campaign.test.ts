@@ -13,8 +13,9 @@ import { chromium } from './chromium.js';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const written = ['3000', '3001', '3002', '7001', '7002', '7003'];
 const ports = await freePorts(written.length);
-const text = readFileSync(join(root, 'docs/TUTORIAL.md'), 'utf8').replace(/\b[37]00\d\b/g, (port) =>
-  String(ports[written.indexOf(port)]),
+const text = readFileSync(join(root, 'docs/guides/app-tutorial.md'), 'utf8').replace(
+  /\b[37]00\d\b/g,
+  (port) => String(ports[written.indexOf(port)]),
 );
 const [firstUrl = '', secondUrl = '', dashboardUrl = ''] = text.match(/(?<=<)http:[^>]+/g) ?? [];
 

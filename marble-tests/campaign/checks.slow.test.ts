@@ -58,8 +58,8 @@ describe('the campaign', () => {
     expect([status, stderr]).toEqual([1, expect.stringContaining(cause)]);
   });
 
-  it('takes the commands of docs/CONTRIBUTING.md', () => {
-    const page = readFileSync('docs/CONTRIBUTING.md', 'utf8');
+  it('takes the commands of docs/internals/tests.md', () => {
+    const page = readFileSync('docs/internals/tests.md', 'utf8');
     const lines = page.match(/(?<=npm run campaign -- )[\w -]*\w/g) ?? [];
     expect(lines.length).toBeGreaterThan(1);
     for (const line of lines) expect(campaign(...line.split(' '), '--list').status, line).toBe(0);

@@ -1,4 +1,4 @@
-/** The command line against an app, as docs/APP-OPERATING.md has it. */
+/** The command line against an app, as docs/guides/operating-an-app.md has it. */
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Snippets } from '../snippets.js';
 import { cleanUp, program, Run, temporaryFolder } from './cluster.js';
 
-const snippets = new Snippets('docs/APPS.md', 'app-commands');
+const snippets = new Snippets('docs/guides/app-data.md', 'app-commands');
 const folder = temporaryFolder();
 const env = { RXRAFT_NODES: '' };
 const seat = '{"owner":"bob","since":0,"isPaid":true}';
@@ -24,7 +24,10 @@ beforeAll(async () => {
 afterAll(() => cleanUp().finally(() => snippets.remove()));
 
 it('runs the commands of the manual', async () => {
-  const page = readFileSync(new URL('../../docs/APP-OPERATING.md', import.meta.url), 'utf8');
+  const page = readFileSync(
+    new URL('../../docs/guides/operating-an-app.md', import.meta.url),
+    'utf8',
+  );
   const blocks = [...page.matchAll(/```sh\n([^`]*)/g)]
     .map(([, block = '']) => block)
     .filter((block) => block.includes('rxraft import'));
@@ -39,7 +42,10 @@ it('runs the commands of the manual', async () => {
 });
 
 it('holds, counts and cancels the work, as the manual does', async () => {
-  const page = readFileSync(new URL('../../docs/APP-OPERATING.md', import.meta.url), 'utf8');
+  const page = readFileSync(
+    new URL('../../docs/guides/operating-an-app.md', import.meta.url),
+    'utf8',
+  );
   const block = /```sh\n(rxraft hold[^`]*)/.exec(page)?.[1] ?? '';
   const before = `rxraft run hold A3 --as '{"id":"cy"}'`;
   const script = `rxraft() { node "${program}" "$@"; }\n${before}\n${block}rxraft list '$timers/'`;

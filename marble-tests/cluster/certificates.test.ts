@@ -1,4 +1,4 @@
-/** Runs the commands and the program of docs/SECURITY.md. */
+/** Runs the commands and the program of docs/guides/security.md. */
 import { execFile, execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { Snippets } from '../snippets.js';
 import type { ProcessResult } from './cluster.js';
 import { cleanUp, program, Run, temporaryFolder } from './cluster.js';
 
-const page = new Snippets('docs/SECURITY.md', 'security');
+const page = new Snippets('docs/guides/security.md', 'security');
 const blocks = page.text.match(/(?<=```sh\n)[^`]*/g) ?? [];
 const unused = new Set(blocks);
 const folder = temporaryFolder();
@@ -51,7 +51,7 @@ afterAll(async () => {
 });
 
 it('the commands of the manual start a cluster in which each client has its rights', async () => {
-  const operating = new Snippets('docs/OPERATING.md', 'security').text;
+  const operating = new Snippets('docs/guides/cluster.md', 'security').text;
   const [, start = ''] = /^rxraft (node --id n1[^`]*)```/m.exec(operating) ?? [];
   const nodes = addresses.map((address, at) => {
     const own = start.replace(/\bn1(?!=)/g, `n${at + 1}`).replace(/(?<=listen )\S+/, address);

@@ -1,6 +1,6 @@
 /**
  * Disks that are lost, or replaced by an older copy, while acknowledged writes depend on them. The
- * nodes print what "When a disk dies" in docs/RECOVERY.md says.
+ * nodes print what "When a disk dies" in docs/guides/recovery.md says.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** docs/ERASURE.md, with the data in memory. */
+/** docs/guides/erasure.md, with the data in memory. */
 import { testErasure } from './erasure.js';
 
 testErasure(['app', 'store', 'reducer'], {});

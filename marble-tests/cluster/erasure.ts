@@ -1,4 +1,4 @@
-/** Runs the steps of docs/ERASURE.md with its commands, on real processes. */
+/** Runs the steps of docs/guides/erasure.md with its commands, on real processes. */
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -175,7 +175,7 @@ class Machine {
 
 /** Defines a test for each kind of node, with one node and with three. */
 export function testErasure(kinds: readonly Kind[], more: { readonly onDisk?: true }): void {
-  const snippets = new Snippets('docs/ERASURE.md', `erasure-guide-${more.onDisk ?? false}`);
+  const snippets = new Snippets('docs/guides/erasure.md', `erasure-guide-${more.onDisk ?? false}`);
   snippets.compile(clockModule, 'clock');
   const file = snippets.compile(nodeProgram, 'node');
   const blocks = Array.from(snippets.text.matchAll(/```sh\n([^`]*)/g), ([, block = '']) => block);

@@ -1,4 +1,4 @@
-/** Compiles the programs of docs/REDUCERS.md and the pages that follow it, and runs them. */
+/** Compiles the programs of docs/guides/reducers.md and the pages that follow it, and runs them. */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { filter, firstValueFrom, type Observable } from 'rxjs';
@@ -11,9 +11,9 @@ import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 import { cleanUp, Run, temporaryFolder } from './cluster.js';
 
-const pages = ['REDUCERS', 'RECIPES', 'CLIENTS', 'KEY-VALUE', 'BROWSERS', 'OPERATOR'];
+const pages = ['reducers', 'recipes', 'clients', 'key-value', 'browsers', 'operator'];
 const guide = new Snippets(
-  pages.map((page) => `docs/${page}.md`),
+  pages.map((page) => `docs/guides/${page}.md`),
   'guide',
 );
 const [shopText = '', usersText = '', deployText = '', ...later] = guide.programs;

@@ -1,4 +1,4 @@
-/** The programs and commands of docs/KEY-VALUE.md, and other uses of these commands. */
+/** The programs and commands of docs/guides/key-value.md, and other uses of these commands. */
 import { spawnSync } from 'node:child_process';
 import { pathToFileURL } from 'node:url';
 import { afterAll, expect, it } from 'vitest';
@@ -8,7 +8,7 @@ import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 import { cleanUp, Cluster, program, temporaryFolder } from './cluster.js';
 
-const page = new Snippets('docs/KEY-VALUE.md', 'key-value-page');
+const page = new Snippets('docs/guides/key-value.md', 'key-value-page');
 const [clientText = '', nodeText = '', keyvText = ''] = page.programs;
 const { nodes } = await Cluster.start();
 const store = keyValueClient(nodes, { webSocket: WebSocket });

@@ -1,4 +1,4 @@
-/** Runs the commands of docs/MIGRATIONS.md, and compares what they print. */
+/** Runs the commands of docs/guides/changing-an-app.md, and compares what they print. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
@@ -10,7 +10,7 @@ import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 import { consoleBlocks, terminal } from './terminal.js';
 
-const guide = new Snippets('docs/MIGRATIONS.md', 'migration-guide');
+const guide = new Snippets('docs/guides/changing-an-app.md', 'migration-guide');
 const mistaken = /```js\n([^]*?)```/.exec(guide.text)?.[1] ?? '';
 const corrected = mistaken.replace('old.active', 'old.isActive');
 const blocks = consoleBlocks(guide.text);

@@ -1,4 +1,4 @@
-/** Runs the commands of docs/OPERATING.md and the other pages for operators. */
+/** Runs the commands of docs/guides/cluster.md and the other pages for operators. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -9,7 +9,10 @@ import { cleanUp, Cluster, program, Run, until, untilReady } from './cluster.js'
 import { Nodes } from './nodes.js';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
-const pages = ['OPERATING', 'SECURITY', 'MONITORING', 'RECOVERY', 'KEY-VALUE', 'LIMITS'];
+const pages = [
+  ...['cluster', 'security', 'monitoring', 'recovery', 'key-value'].map((page) => `guides/${page}`),
+  'reference/limits',
+];
 const manual = pages.map((page) => readFileSync(`${root}docs/${page}.md`, 'utf8')).join('\n');
 
 afterEach(cleanUp);

@@ -1,4 +1,4 @@
-/** Runs the stories of docs/RECOVERY.md with its commands, on three processes under load. */
+/** Runs the stories of docs/guides/recovery.md with its commands, on three processes under load. */
 import { readFileSync, rmSync } from 'node:fs';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
 import { freeAddresses } from '../free-addresses.js';

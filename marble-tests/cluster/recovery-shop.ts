@@ -1,4 +1,4 @@
-/** The shop of docs/RECOVERY.md on real processes, with its customers and its provider. */
+/** The shop of docs/guides/recovery.md on real processes, with its customers and its provider. */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -10,7 +10,7 @@ import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 import { program, Run, temporaryFolder, until } from './cluster.js';
 
-export const snippets = new Snippets('docs/RECOVERY.md', 'recovery-guide');
+export const snippets = new Snippets('docs/guides/recovery.md', 'recovery-guide');
 
 /** More than can be refunded at once. Their keys begin with c, and those of the load with n. */
 export const oldCustomers = 80;

@@ -8,7 +8,7 @@ import { cleanUp, Run, until } from './cluster.js';
 
 afterEach(cleanUp);
 
-const guide = new Snippets('docs/RELAY.md', 'relay-types');
+const guide = new Snippets('docs/guides/relay.md', 'relay-types');
 const commands = [...guide.text.matchAll(/^npx rxraft (.*)$/gm)].map(([, line = '']) => line);
 
 /** Runs a command on a free port. */

@@ -1,4 +1,4 @@
-/** The change of shape of docs/HOW-TO.md, with its own programs, on three processes under load. */
+/** The change of shape of docs/guides/changing-an-app.md, on three processes under load. */
 import { fileURLToPath } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, expect, it } from 'vitest';
@@ -7,7 +7,7 @@ import { Snippets } from '../snippets.js';
 import { cleanUp, freePorts, Run, temporaryFolder, until } from './cluster.js';
 
 const program = fileURLToPath(new URL('shape-app.mjs', import.meta.url));
-const snippets = new Snippets('docs/HOW-TO.md', 'shape-under-load');
+const snippets = new Snippets('docs/guides/changing-an-app.md', 'shape-under-load');
 const [records, callers] = [100_000, 16];
 const steps = [
   { adds: 'fillPrice' },

@@ -100,7 +100,7 @@ it('each release since 0.2 has a record, and this version has a number of its ow
 
 it('this version encodes as its record says', async () => {
   const { messages, requests, encodings } = records.read(version);
-  const hint = 'a format has changed: see "The releases" in docs/CONTRIBUTING.md';
+  const hint = 'a format has changed: see "The releases" in docs/internals/tests.md';
   expect(await recordEncodings(), hint).toEqual({ messages, requests, encodings });
 });
 

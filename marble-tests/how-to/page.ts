@@ -1,7 +1,9 @@
-/** The programs of docs/HOW-TO.md. */
+/** The programs of docs/guides/how-tos.md and changing-an-app.md. */
 import { readFileSync } from 'node:fs';
 
-const page = readFileSync(new URL('../../docs/HOW-TO.md', import.meta.url), 'utf8');
+const page = ['how-tos', 'changing-an-app']
+  .map((name) => readFileSync(new URL(`../../docs/guides/${name}.md`, import.meta.url), 'utf8'))
+  .join('\n');
 
 /** The block that begins with the comment `// NAME.ts`. */
 export function programOf(name: string): string {

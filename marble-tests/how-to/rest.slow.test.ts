@@ -1,4 +1,4 @@
-/** The REST route of docs/HOW-TO.md, on a real port and a node in virtual time. */
+/** The REST route of docs/guides/how-tos.md, on a real port and a node in virtual time. */
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -10,7 +10,7 @@ import { SteppedCluster } from '../app/stepped-cluster.js';
 import { errorsOf, Snippets } from '../snippets.js';
 import { programOf } from './page.js';
 
-const snippets = new Snippets('docs/HOW-TO.md', 'how-to-rest');
+const snippets = new Snippets('docs/guides/how-tos.md', 'how-to-rest');
 afterAll(() => snippets.remove());
 
 const yourCode = `

@@ -1,4 +1,4 @@
-/** docs/ERASURE.md, with the data on disk. */
+/** docs/guides/erasure.md, with the data on disk. */
 import { testErasure } from '../cluster/erasure.js';
 import { inCampaign } from '../search.js';
 

@@ -1,4 +1,4 @@
-/** `rxraft export --sqlite`, as docs/APP-OPERATING.md has it. */
+/** `rxraft export --sqlite`, as docs/guides/operating-an-app.md has it. */
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
@@ -15,7 +15,10 @@ import { freeAddresses } from '../free-addresses.js';
 const { DatabaseSync } = process.getBuiltinModule('node:sqlite') as {
   DatabaseSync: new (path: string) => { prepare(sql: string): { all(): object[] }; close(): void };
 };
-const page = readFileSync(new URL('../../docs/APP-OPERATING.md', import.meta.url), 'utf8');
+const page = readFileSync(
+  new URL('../../docs/guides/operating-an-app.md', import.meta.url),
+  'utf8',
+);
 const [, commands = '', question = ''] =
   /in SQL\n.*?```sh\n(.*?)\n```.*?```sql(.*?)```/s.exec(page) ?? [];
 const tableNames = "select name from sqlite_schema where type = 'table' order by name";

@@ -25,7 +25,13 @@ type Guide = App<
     Record<'mine' | 'progress' | 'tagged' | 'search', Procedure<'query', true>>
 >;
 
-const guide = new Snippets(['docs/APPS.md', 'docs/APP-SERVERS.md', 'docs/APP-PAGES.md'], 'apps');
+const pages = [
+  ...['app-data', 'background-work', 'app-server', 'pages', 'changing-an-app'].map(
+    (page) => `docs/guides/${page}.md`,
+  ),
+  ...['apps', 'app-server', 'pages', 'migrations'].map((page) => `docs/reference/${page}.md`),
+];
+const guide = new Snippets(pages, 'apps');
 const ports = (await freeAddresses(4)).map((address) => address.split(':')[1] ?? '');
 const text = guide.text.replace(/\b(?:3000|700[123])\b/g, (port) => ports[Number(port) % 10] ?? '');
 const files = new Map(

@@ -34,7 +34,7 @@ function project(manifest: object = {}): string {
 /** The scripts of this package, with a build that copies one file. Its `dist` is out of date. */
 function smallClone(): string {
   const build = `mkdir -p $(dirname ${bin.rxraft}) && cp source ${bin.rxraft}`;
-  const reference = 'mkdir -p docs/reference && touch docs/reference/a.md llms.txt';
+  const reference = 'mkdir -p docs/reference/api && touch docs/reference/api/a.md llms.txt';
   const cwd = project({ name: 'rxraft', version, bin, scripts: { ...scripts, build, reference } });
   cpSync(join(root, 'prepare.mjs'), join(cwd, 'prepare.mjs'));
   writeFileSync(join(cwd, 'source'), '#!/bin/sh\necho old', { mode: 0o755 });
@@ -64,7 +64,7 @@ it.each([
 });
 
 describe('a project installs the package', { timeout: 300_000 }, () => {
-  const manual = read('README.md') + read('docs/OPERATING.md');
+  const manual = read('README.md') + read('docs/guides/cluster.md');
   const commands = [...new Set(manual.match(/\b(npm install|pnpm add|bun add) [^`\n]* rxjs/g))];
   const fromGit = commands.filter((command) => command.includes('$REPO'));
   const tools = project({ allowScripts: { bun: true, pnpm: true } });

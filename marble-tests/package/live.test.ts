@@ -1,8 +1,8 @@
-/** Compiles the files of docs/LIVE.md, and runs its tests. */
+/** Compiles the files of docs/guides/many-users.md, and runs its tests. */
 import { afterAll, describe, expect, it } from 'vitest';
 import { errorsOf, Snippets } from '../snippets.js';
 
-const guide = new Snippets('docs/LIVE.md', 'live');
+const guide = new Snippets('docs/guides/many-users.md', 'live');
 const files = guide.programs.map((text) =>
   guide.write(text, /^\/\/ (\S+)\.ts/.exec(text)?.[1] ?? ''),
 );

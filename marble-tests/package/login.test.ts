@@ -1,11 +1,11 @@
-/** Compiles the files of docs/LOGIN.md, and runs them. */
+/** Compiles the files of docs/guides/login.md, and runs them. */
 import type { Server } from 'node:http';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { newFolder, PlainPage } from '../app/served.js';
 import { freeAddresses } from '../free-addresses.js';
 import { errorsOf, Snippets } from '../snippets.js';
 
-const guide = new Snippets('docs/LOGIN.md', 'login');
+const guide = new Snippets('docs/guides/login.md', 'login');
 const [, server = ''] = guide.programs;
 const files = guide.programs.map((text) =>
   guide.write(text, /^\/\/ (.*)\.ts/.exec(text)?.[1] ?? ''),

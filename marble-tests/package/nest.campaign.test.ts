@@ -1,4 +1,4 @@
-/** Builds, runs and tests the project of docs/NESTJS.md, with the newest Nest 12 on Node 24. */
+/** Builds and tests the project of docs/guides/nestjs.md, with the newest Nest 12 on Node 24. */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -15,7 +15,7 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 const withNode = join(root, '.ci/with-node');
 const folder = mkdtempSync(join(tmpdir(), 'rxraft-nest-'));
 const project = join(folder, 'shop');
-const page = new Snippets('docs/NESTJS.md', 'nest');
+const page = new Snippets('docs/guides/nestjs.md', 'nest');
 const env = {
   ...process.env,
   npm_config_yes: 'true',
@@ -68,7 +68,7 @@ beforeAll(async () => {
   write('../rxraft/package.json', JSON.stringify({ ...manifest, scripts: {} }));
   await shell('npm install --install-links ../rxraft');
   for (const code of page.programs) write(/^\/\/ (\S+)/.exec(code)?.[1] ?? '', code);
-  write('src/seats.ts', new Snippets('docs/APPS.md', 'nest').programs[0] ?? '');
+  write('src/seats.ts', new Snippets('docs/guides/app-data.md', 'nest').programs[0] ?? '');
   write('src/your-code.ts', 'export const userOf = (id?: string) => (id ? { id } : null);');
   await shell('npm run build');
 }, 600_000);

@@ -1,4 +1,4 @@
-/** Runs docs/OPERATOR.md. `cluster/guide.test.ts` compiles it, and runs its last program. */
+/** Runs docs/guides/operator.md. `cluster/guide.test.ts` compiles it, and runs its last program. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ import type { Action, Adapters } from '../../lib/index.js';
 import { selectRole } from '../../lib/index.js';
 import { Snippets } from '../snippets.js';
 
-const page = new Snippets('docs/OPERATOR.md', 'operator');
+const page = new Snippets('docs/guides/operator.md', 'operator');
 const [compose = '', diagram = '', bare = '', store = '', network = ''] = page.programs;
 
 afterAll(() => page.remove());
@@ -85,9 +85,9 @@ describe('the network', () => {
   });
 });
 
-it('the WebRTC channel of docs/BROWSERS.md carries messages once it is open', async () => {
+it('the WebRTC channel of docs/guides/browsers.md carries messages once it is open', async () => {
   type Program = { rtcChannel: (peer: string, channel: unknown) => Observable<PeerChannel> };
-  const text = new Snippets('docs/BROWSERS.md', 'operator').programs.at(-1) ?? '';
+  const text = new Snippets('docs/guides/browsers.md', 'operator').programs.at(-1) ?? '';
   const { rtcChannel } = await page.start<Program>(text, 'rtc');
   const ends = { a: new EventTarget(), b: new EventTarget() };
   let tries = 0;

@@ -13,7 +13,7 @@ import { freeAddresses } from '../free-addresses.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const [address = ''] = await freeAddresses(1);
-const text = readFileSync(join(root, 'docs/OPERATOR-TUTORIAL.md'), 'utf8')
+const text = readFileSync(join(root, 'docs/guides/operator-tutorial.md'), 'utf8')
   .replaceAll('127.0.0.1:8081', address)
   .replace('npx rxraft relay', `npx rxraft relay --listen ${address}`);
 

@@ -95,22 +95,25 @@ describe('the package', () => {
     expect(paths).toContain('llms.txt');
     const text = read('llms.txt');
     expect(text).toMatch(/^# rxraft\n\n> .+\n\n.+\n(\n## .+\n\n(- \[.+\]\(\S+\): .+\n)+)+$/);
-    const pages = paths.filter((path) => /^docs\/[^/]+\.md$/.test(path));
+    const pages = paths.filter((path) => /^docs\/(?!reference\/api\/|README).+\.md$/.test(path));
     const imports = Object.keys(manifest.exports).filter((path) => !/adapters|\.json/.test(path));
-    const links = [...pages, ...imports.map((path) => `[rxraft${path.slice(1)}](docs/reference/`)];
+    const links = [
+      ...pages,
+      ...imports.map((path) => `[rxraft${path.slice(1)}](docs/reference/api/`),
+    ];
     expect(links.filter((link) => !text.includes(link))).toEqual([]);
   });
 
   it('includes a reference with signatures and the comments of options', () => {
     expect(generated).toMatchObject({ status: 0, stdout: '', stderr: '' });
-    expect(read('docs/reference/rxraft.md')).toContain('input$:');
-    expect(read('docs/reference/rxraft.app.node.md')).toMatch(
+    expect(read('docs/reference/api/rxraft.md')).toContain('input$:');
+    expect(read('docs/reference/api/rxraft.app.node.md')).toMatch(
       /function startApp[^]*`certs\?`.*The folder with the certificates/,
     );
   });
 
   it('has a reference whose links lead to headings', () => {
-    const pages = paths.filter((path) => path.startsWith('docs/reference/'));
+    const pages = paths.filter((path) => path.startsWith('docs/reference/api/'));
     const anchors = new Set(
       pages.flatMap((page) =>
         (read(page).match(/(?<=<a id=")[^"]+/g) ?? []).map((id) => `${page}#${id}`),

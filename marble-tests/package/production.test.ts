@@ -1,4 +1,4 @@
-/** Runs the program of docs/PRODUCTION.md on a real node, with a mock of an object store. */
+/** Runs the program of docs/guides/production.md on a real node, with a mock of an object store. */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -36,7 +36,7 @@ const bucket = createServer((request, response) => {
 }).listen(0, '127.0.0.1');
 await once(bucket, 'listening');
 
-const page = new Snippets('docs/PRODUCTION.md', 'production');
+const page = new Snippets('docs/guides/production.md', 'production');
 page.write(
   `export const bucketUrl = 'http://127.0.0.1:${(bucket.address() as AddressInfo).port}';
    export const [accessKeyId, secretAccessKey, region] = ['test', 'test', 'local'];`,

@@ -112,14 +112,14 @@ describe('the README', { timeout: sized({ gate: 400_000, campaign: 1_200_000 }) 
     expect(shell('node counter.mjs', home)).toContain('the sum is 82');
   });
 
-  it('lists all imports of the package in docs/IMPORTS.md', () => {
+  it('lists all imports of the package in docs/reference/imports.md', () => {
     const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
       exports: Record<string, unknown>;
     };
     const names = Object.keys(exports)
       .filter((path) => path !== './package.json' && !path.startsWith('./adapters/'))
       .map((path) => `rxraft${path.slice(1)}`);
-    const page = readFileSync(join(root, 'docs/IMPORTS.md'), 'utf8');
+    const page = readFileSync(join(root, 'docs/reference/imports.md'), 'utf8');
     const named = [...page.matchAll(/`(rxraft(?:\/[\w-]+)*)`(?=.*\|)/g)].map(([, name]) => name);
     expect(new Set(named)).toEqual(new Set(names));
     const imports = names.map((name) => `import('${name}')`).join(', ');

@@ -1,4 +1,4 @@
-/** Compiles the files in docs/REACT.md, and renders them as a server does. */
+/** Compiles the files in docs/guides/react.md, and renders them as a server does. */
 import type { FunctionComponent } from 'react';
 import { createElement } from 'react';
 import { renderToString } from 'react-dom/server';
@@ -9,13 +9,13 @@ import { errorsOf, Snippets } from '../snippets.js';
 
 type Seats = App<App['user'], App['tables'], { hold: Procedure<'command', true> }>;
 
-const guide = new Snippets('docs/REACT.md', 'react');
+const guide = new Snippets('docs/guides/react.md', 'react');
 const blocksOf = ({ text }: Snippets): string[][] => [
   ...text.matchAll(/```tsx?\n\/\/ (\S+)\.(tsx?)\n([^]*?)```/g),
 ];
-const imported = blocksOf(new Snippets(['docs/APPS.md', 'docs/APP-PAGES.md'], 'react')).filter(
-  ([, name]) => name === 'seats' || name === 'api',
-);
+const imported = blocksOf(
+  new Snippets(['docs/guides/app-data.md', 'docs/guides/pages.md'], 'react'),
+).filter(([, name]) => name === 'seats' || name === 'api');
 const files = new Map(
   [...imported, ...blocksOf(guide)].map(([, name = '', extension, code = '']) => [
     name,

@@ -6,16 +6,18 @@ import { spawn } from 'node:child_process';
 import { expect, it, onTestFinished } from 'vitest';
 import { Snippets } from '../snippets.js';
 
-it.each(['README.md', 'docs/ROOMS.md', 'docs/SECURITY.md', 'docs/TESTING.md'])(
-  'the programs of %s compile',
-  (file) => {
-    const page = new Snippets(file, 'readme');
-    const errors = page.compileErrors();
-    page.remove();
-    expect(page.programs).not.toEqual([]);
-    expect(errors).toEqual([]);
-  },
-);
+it.each([
+  'README.md',
+  'docs/guides/rooms.md',
+  'docs/guides/security.md',
+  'docs/guides/marble-tests.md',
+])('the programs of %s compile', (file) => {
+  const page = new Snippets(file, 'readme');
+  const errors = page.compileErrors();
+  page.remove();
+  expect(page.programs).not.toEqual([]);
+  expect(errors).toEqual([]);
+});
 
 it('the loop of the README prints what its comment says, with any two winners', async () => {
   const page = new Snippets('README.md', 'readme-loop');

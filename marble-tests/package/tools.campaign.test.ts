@@ -69,7 +69,7 @@ it.each([
   { version: 20, flag: vmModules, type: 'mjs' },
   { version: 24, flag: vmModules, type: 'cjs' },
 ])('runs under Jest as documented: $type on Node $version $flag', async (mode) => {
-  const page = readFileSync(join(root, 'docs/IMPORTS.md'), 'utf8');
+  const page = readFileSync(join(root, 'docs/reference/imports.md'), 'utf8');
   for (const [, name = '', code = ''] of page.matchAll(/\/\/ (jest\S+)\n([^]*?)```/g))
     write(name, code);
   const load = mode.type === 'cjs' ? 'require' : 'await import';

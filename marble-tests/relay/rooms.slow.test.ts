@@ -67,8 +67,8 @@ describe.each([
   });
 });
 
-describe('docs/RELAY.md', () => {
-  const page = new Snippets('docs/RELAY.md', 'relay-guide');
+describe('docs/guides/relay.md', () => {
+  const page = new Snippets('docs/guides/relay.md', 'relay-guide');
   const [deploying = '', admitting = '', fetching = ''] = page.programs;
   afterAll(() => page.remove());
 

@@ -1,7 +1,7 @@
-/** The releases, from the table in UPGRADING.md. */
+/** The releases, from the table in docs/upgrading.md. */
 import { readFileSync } from 'node:fs';
 
-const page = readFileSync(new URL('../../docs/UPGRADING.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../docs/upgrading.md', import.meta.url), 'utf8');
 
 /** The commit of each number, such as `0.3`. The version in development has none. */
 export const releaseCommits: ReadonlyMap<string, string> = new Map(

@@ -1,4 +1,4 @@
-/** Runs the programs of docs/ROOMS.md. */
+/** Runs the programs of docs/guides/rooms.md. */
 import 'fake-indexeddb/auto';
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
@@ -13,7 +13,7 @@ import { Snippets } from '../snippets.js';
 import { fakeLocks } from '../storage/fake-locks.js';
 import { sums } from './group.js';
 
-const page = new Snippets('docs/ROOMS.md', 'rooms');
+const page = new Snippets('docs/guides/rooms.md', 'rooms');
 const [entering = '', narrating = '', ofRoom = ''] = page.programs;
 
 afterAll(() => page.remove());

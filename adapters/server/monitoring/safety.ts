@@ -7,7 +7,7 @@ const conflictPrefix = 'has committed entries that the leader lacks';
 /** The notice of a node whose core has dropped a message as a contradiction. */
 export const conflictNotice =
   `${conflictPrefix}, or saw two leaders in one term, so acknowledged writes may be lost: see ` +
-  '"When a disk dies" in RECOVERY.md';
+  '"When a disk dies" in docs/guides/recovery.md';
 
 export function hasConflict({ notice }: Pick<NodeReport, 'notice'>): boolean {
   return notice?.startsWith(conflictPrefix) === true;

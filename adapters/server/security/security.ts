@@ -30,7 +30,7 @@ export interface SecurityOptions {
    * runs. Default: neither.
    */
   readonly certs?: string | undefined;
-  /** A file with tokens of clients: see docs/SECURITY.md. Default: only certificates. */
+  /** A file with tokens of clients: see docs/guides/security.md. Default: only certificates. */
   readonly tokens?: string | undefined;
   /**
    * A file that gets a line of JSON for each change that a client has asked for, and for each

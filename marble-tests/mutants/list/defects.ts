@@ -1,4 +1,4 @@
-/** The defects S1 to S21 of docs/RAFTBARE.md. */
+/** The defects S1 to S21 of docs/reference/raftbare.md. */
 import type { Mutant } from '../mutant.js';
 
 export const defects: readonly Mutant[] = [
