@@ -3,6 +3,7 @@
  * comments, and `llms.txt` in the form of https://llmstxt.org.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { posix } from 'node:path';
 import { Application, ReflectionKind } from 'typedoc';
 
 const read = (file) => readFileSync(file, 'utf8');
@@ -94,20 +95,16 @@ function importLine({ name, children }) {
 }
 
 /** A broken link fails the tests of the documents, but not an installation. */
-const pagesIn = (text) => [...new Set(text.match(/(?<=\]\()[\w/-]+\.md/g))].filter(existsSync);
+const pagesIn = (text) =>
+  [...new Set(text.match(/(?<=\]\()[\w./-]+\.md/g))]
+    .map((link) => posix.join('docs', link))
+    .filter(existsSync);
 const readme = read('README.md');
-const manual = readme.split(/^## /m).find((section) => section.startsWith('Manual'));
-// A group begins with its name in bold.
-const groups = [...manual.matchAll(/\*\*(.+?):?\*\*([^*]*)/g)].map(([, title, links]) => [
-  title,
-  pagesIn(links).map(pageLine),
-]);
-const others = pagesIn(readme).filter((page) => !manual.includes(page));
-const sections = [
-  ...groups,
-  ['API reference', modules.map(importLine)],
-  ['Optional', others.map(pageLine)],
-].filter(([, lines]) => lines.length > 0);
+const groups = read('docs/README.md')
+  .split(/^## /m)
+  .slice(1)
+  .map((section) => [section.split('\n')[0], pagesIn(section).map(pageLine)]);
+const sections = [...groups, ['API reference', modules.map(importLine)]];
 const parts = [
   `# ${manifest.name}`,
   `> ${openingOf(readme)}`,

@@ -1,10 +1,13 @@
-/** `rxraft migrate`: converts the folders of the first release. */
+/**
+ * `rxraft migrate`: converts the folders of the first release. The general help does not list it,
+ * because a node that finds such a folder names the command.
+ */
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 
 export function addMigrateCommand(program: Command): void {
   program
-    .command('migrate')
+    .command('migrate', { hidden: true })
     .description('Convert the data of release 0.1, and keep the original.')
     .requiredOption('--data <folder>', 'folder of a stopped node, or of rxraft start')
     .action(async ({ data }: { readonly data: string }) => {

@@ -195,25 +195,37 @@ const nodeExample = `Example, for the first of three machines:
 
 export function main(): Promise<void> {
   return runProgram((program) => {
+    program.commandsGroup('Run nodes:');
     addServerCommands(program);
     addRelayCommand(program);
+
+    program.commandsGroup('Operate a cluster:');
+    addClusterCommands(program);
+    addCertsCommand(program);
+    addLoginCommand(program);
+
+    program.commandsGroup('Read and change data:');
     addKeyCommands(program);
     addListCommand(program);
     addTxnCommand(program);
+    addWatchCommand(program);
     addExportCommand(program);
     addImportCommand(program);
+
+    program.commandsGroup('Operate an app:');
     addAppCommands(program);
-    addClusterCommands(program);
-    addWatchCommand(program);
+    addRehearseCommand(program);
+
+    program.commandsGroup('Back up and recover:');
     addBackupCommands(program);
     addVerifyCommand(program);
     addHistoryCommand(program);
     addMigrateCommand(program);
-    addRehearseCommand(program);
-    addCertsCommand(program);
-    addLoginCommand(program);
+
+    program.commandsGroup('Learn and test:');
     addSimulateCommand(program);
     addLabCommand(program);
     addReplayCommand(program);
+    program.helpCommand('help [command]', 'Print the flags of a command.');
   });
 }

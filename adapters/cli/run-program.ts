@@ -11,21 +11,11 @@ import { keepOwnerOfData } from './sudo.js';
 
 const examples = `Examples:
   $ rxraft start                      three local nodes
-  $ rxraft put color blue
-  $ rxraft get color
-  $ rxraft put color red --if blue    compare and set
-  $ rxraft put picture --file cat.png
-  $ rxraft put user/1 ann --ttl 60    expires in a minute
-  $ rxraft list user/ --values
-  $ rxraft tables                     of an app
   $ rxraft status
-  $ rxraft add n4 127.0.0.1:7104      n4 runs with --join
-  $ rxraft remove n2
-  $ rxraft certs ./certs --peers …    for several hosts
-  $ rxraft watch --prefix user/       print changes
-  $ rxraft backup today.backup        see also restore
+  $ rxraft put color blue
+  $ rxraft tables                     of an app
+  $ rxraft backup today.backup
   $ rxraft relay                      for rooms of pages
-  $ rxraft simulate                   test in virtual time
   $ rxraft lab                        see how Raft works
 `;
 
@@ -65,7 +55,7 @@ export async function runProgram(addCommands: (program: Command) => void): Promi
   if (process.env['RXRAFT_CERTS'] === '') delete process.env['RXRAFT_CERTS'];
   if (process.env['RXRAFT_TOKEN'] === '') delete process.env['RXRAFT_TOKEN'];
   const program = new Command('rxraft')
-    .description('A replicated key-value store: durable, linearizable, and fault-tolerant.')
+    .description('Run and operate rxraft clusters: apps, reducers, keys and rooms.')
     .version(version())
     // Otherwise a key, a value or an id that begins with -V would only print the version.
     .enablePositionalOptions(process.argv.slice(3).join(' ') !== '--version')

@@ -107,11 +107,12 @@ async function checkUpgrade(client: NodeClient): Promise<Failure | null> {
   }
 }
 
-function notUpgraded(older: readonly string[]): Failure {
-  const nodes = older.length === 0 ? 'the older or silent members' : older.join(', ');
+/** The status does not say whether a member is silent or lacks the format. */
+function notUpgraded(awaited: readonly string[]): Failure {
+  const nodes = awaited.length === 0 ? 'those that have not' : awaited.join(', ');
   return refusal(
-    'lists, revisions, transactions and expiry begin when all members have answered with a ' +
-      `version of rxraft that has them: upgrade, start or remove ${nodes}`,
+    'lists, revisions, transactions and expiry begin when all members have confirmed that they ' +
+      `support them: upgrade, start or remove ${nodes}`,
   );
 }
 

@@ -62,8 +62,8 @@ export function afterUpgrade<Result>(
         if (!(cause instanceof CommandFailed)) throw cause;
         if (attempts < upgradeWait.attempts) return timer(upgradeWait.delayMs, scheduler);
         throw new NotApplied(
-          'names can be removed once all members have answered with a version of rxraft that ' +
-            'removes them: upgrade, start or remove the others',
+          'names can be removed once all members have confirmed that they support it: ' +
+            'upgrade, start or remove the others',
           { cause },
         );
       },

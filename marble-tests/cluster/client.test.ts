@@ -192,6 +192,21 @@ describe('help and status', () => {
     expect((await new Run(['--version']).ended).stdout.toString()).toMatch(/^\d+\.\d+\.\d+\n$/);
   });
 
+  it('groups all commands by task, and names no release', async () => {
+    const help = (await new Run(['--help']).ended).stdout.toString();
+    expect(help.match(/^[A-Z].*:$/gm)).toEqual([
+      'Examples:',
+      'Options:',
+      'Run nodes:',
+      'Operate a cluster:',
+      'Read and change data:',
+      'Operate an app:',
+      'Back up and recover:',
+      'Learn and test:',
+    ]);
+    expect(help).not.toMatch(/release|key-value store/);
+  });
+
   it('prints help of at most 80 columns for every command', async () => {
     const helpTexts = fileURLToPath(new URL('../releases/help-texts.mjs', import.meta.url));
     const { stdout } = await new Run([program], { program: helpTexts }).ended;

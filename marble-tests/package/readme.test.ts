@@ -1,9 +1,9 @@
 /**
- * Compiles the TypeScript of documents as a user would, and runs the loop of the README.
- * `browser/readme.test.ts` runs its room, and `quick-start.test.ts` its commands and its replicas.
+ * Compiles the TypeScript of documents as a user would, and runs the diagram and the loop of the
+ * README. `quick-start.test.ts` runs its commands and its replicas.
  */
 import { spawn } from 'node:child_process';
-import { expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { Snippets } from '../snippets.js';
 
 it.each([
@@ -17,6 +17,15 @@ it.each([
   page.remove();
   expect(page.programs).not.toEqual([]);
   expect(errors).toEqual([]);
+});
+
+describe('the diagram of the README', async () => {
+  const page = new Snippets('README.md', 'readme-diagram');
+  const [program = ''] = page.programs;
+  // The diagram throws where it differs; vitest requires an assertion.
+  beforeEach(() => expect(program).toContain('expectObservable'));
+  afterAll(() => page.remove());
+  await page.start(program, 'diagram');
 });
 
 it('the loop of the README prints what its comment says, with any two winners', async () => {

@@ -19,8 +19,12 @@ async function visit(command) {
   await import(`${pathToFileURL(program)}?${texts.length}`);
   if (process.exitCode || !help.includes('Usage: ')) throw new Error(`"${command}" has no help`);
   texts.push([command, help]);
-  for (const name of help.split('\nCommands:')[1]?.match(/(?<=^ {2})(?!help)\w\S*/gm) ?? []) {
-    await visit([...command, name]);
+  if (command.length > 0) return;
+  const listed = help.split('\nOptions:')[1].match(/(?<=^ {2})(?!help)[a-z]\S*/gm);
+  // A help with groups of commands does not list `migrate`.
+  const hidden = help.includes('\nCommands:') ? [] : ['migrate'];
+  for (const name of [...listed, ...hidden]) {
+    await visit([name]);
   }
 }
 

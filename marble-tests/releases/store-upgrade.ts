@@ -49,7 +49,7 @@ export async function expectRefusals({ addresses }: Nodes): Promise<void> {
         store.put('old/refused', '', { ttlMs: 1e6 }),
       ];
     });
-    const message: unknown = expect.stringMatching(/upgrade, start or remove (n3|the older)/);
+    const message: unknown = expect.stringMatching(/upgrade, start or remove (n3|those)/);
     expect(await Promise.allSettled(requests)).toMatchObject(
       requests.map(() => ({ reason: { outcome: 'notApplied', message } })),
     );

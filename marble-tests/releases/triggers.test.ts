@@ -32,8 +32,9 @@ it('waits for an older member, even a stopped one, and reports when one has led'
   await stopAll([third]);
   for (const id of ['b', 'a']) await rxraft(`transfer ${id}`);
   await add();
-  expect(await status()).toContain('an older rxraft or do not answer (c)');
-  await expect(rxraft('hold')).rejects.toThrow('an older rxraft or do not answer (c)');
+  expect(await status()).toContain('these members do not answer (c), so start');
+  await expect(rxraft('hold')).rejects.toThrow('these members do not answer (c), so start');
+  expect(await status()).not.toContain('older');
 
   third = start(current, 'c', c);
   await until('the trigger has begun', async () => (await status()).includes('"active"'));
@@ -72,7 +73,7 @@ it('refuses the brake beside a member of 0.5, and imports under it as that relea
   const third = start(older, 'c', c);
   await untilReady([a, b, c]);
   await rxraft('transfer a');
-  expect(await rxraft('hold')).toMatch(/^1 .*an older rxraft or do not answer \(c\)/s);
+  expect(await rxraft('hold')).toMatch(/^1 .*have an older rxraft \(c\), so upgrade/s);
   await rxraft('transfer c');
   for (const node of [a, c]) {
     for (const line of ['hold', 'cancel --all confirm', `import ${file} --triggers writes`]) {

@@ -1,5 +1,6 @@
 /** Refuses a hold that a member would ignore if it became the leader. */
 import { abilities, lacking } from '../../replica/index.js';
+import { describeUnsure } from '../data/trigger-status.js';
 import type { Sessions } from '../live/sessions.js';
 import { AppError } from '../wire/errors.js';
 import { adminCodes } from './errors.js';
@@ -12,9 +13,12 @@ export async function requireMembersThatHold({ node, runtime }: Sessions): Promi
   const { state } = runtime;
   const members = await node.askMembers();
   const mayBeSilent = state.read(() => state.triggers.hasNoOlderMember());
-  const older = lacking(members, abilities.hold).filter((id) => members.get(id) ?? !mayBeSilent);
-  if (older.length === 0) return;
-  const cause = `these members have an older rxraft or do not answer (${older.join(', ')})`;
-  const advice = 'upgrade or remove them, because a leader among them could ignore the hold';
-  throw new AppError(adminCodes.oldLeader, `${cause}: ${advice}`);
+  const unsure = lacking(members, abilities.hold).filter((id) => members.get(id) ?? !mayBeSilent);
+  if (unsure.length === 0) return;
+  const cause = describeUnsure({
+    older: unsure.filter((id) => members.get(id)),
+    silent: unsure.filter((id) => !members.get(id)),
+  });
+  const text = `${cause}, because a leader among them could ignore the hold`;
+  throw new AppError(adminCodes.oldLeader, text);
 }

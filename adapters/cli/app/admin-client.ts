@@ -166,7 +166,7 @@ async function* pagesOf(
 async function textOf(reply: Http.IncomingMessage): Promise<string> {
   if (reply.statusCode === 404) {
     reply.destroy();
-    throw new Unserved('this is not the node of an app, or its rxraft is older');
+    throw new Unserved('this node answers no requests about an app');
   }
   return Buffer.from(await readAll(reply, 'the reply', 'it', maxReplyBytes)).toString();
 }

@@ -7,7 +7,8 @@ import type { ErrorsDialog } from './errors-dialog.js';
 import { countText } from './parts.js';
 
 const phases: Record<TriggerStatus['phase'], string> = {
-  waiting: 'Waiting: it begins when the leader has it, and knows that no older rxraft can lead.',
+  waiting:
+    'Waiting: it begins when the leader has it, and all members have confirmed their support.',
   passing: 'Passing over the stored records.',
   active: 'Active.',
   absent: 'Absent: deploy it again, or confirm its removal with rxraft dismiss.',
