@@ -11,7 +11,10 @@ export type Outcome =
   /** Committed on every node, but without effect. */
   | 'failed';
 
-/** The base class of all errors of requests. */
+/**
+ * The base class of all errors of requests. Its `outcome` says whether a write may have been done.
+ * `docs/reference/errors.md` says what to do for each class.
+ */
 export abstract class RequestError extends Error {
   abstract readonly outcome: Outcome;
 }
@@ -57,7 +60,7 @@ export class CommandTooLarge extends RequestError {
   }
 }
 
-/** The consensus core refused the request. */
+/** The Raft operator has refused the request. `reason` says why. */
 export class Refused extends RequestError {
   override readonly name = 'Refused';
   readonly outcome = 'notApplied';

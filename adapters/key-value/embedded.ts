@@ -25,8 +25,18 @@ export type { StoreNodeOptions } from './options.js';
  * Starts a node with the methods of `keyValueClient`. Its port also serves clients, HTTP and the
  * command line, as that of `rxraft node` does. Throws a ConfigError.
  *
- *     const store = keyValueNode({ id: 'a', nodes: { a: '127.0.0.1:7001' }, folder: './data/a' });
- *     await store.put('session/1', 'ann', { ttlMs: 60_000 });
+ * Unlike `replica`, it has no option `authorize`. Limit its clients by the roles and the prefixes
+ * of keys in their certificates or tokens.
+ *
+ * @example
+ * ```ts
+ * import { keyValueNode } from 'rxraft/key-value/node';
+ *
+ * const store = keyValueNode({ id: 'a', nodes: { a: '127.0.0.1:7001' }, folder: './data/a' });
+ * await store.put('session/1', 'ann', { ttlMs: 60_000 });
+ * await store.get('session/1'); // 'ann'
+ * await store.stop();
+ * ```
  */
 export function keyValueNode<Key = string, Value = string>(
   options: StoreNodeOptions & Partial<KeyValueCodecs<Key, Value>>,

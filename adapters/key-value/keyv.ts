@@ -26,7 +26,16 @@ const requestsAtOnce = 24;
  * To share keys between Keyv 5 and 6, give both the same `namespace`, and version 5 `useKeyPrefix:
  * false`. `setMany` and `deleteMany` are not atomic.
  *
- *     const cache = new Keyv({ store: new KeyvRxraft(['127.0.0.1:7101', '127.0.0.1:7102']) });
+ * @example
+ * ```ts
+ * import { Keyv } from 'keyv';
+ * import { KeyvRxraft } from 'rxraft/keyv';
+ *
+ * const cache = new Keyv({ store: new KeyvRxraft(['127.0.0.1:7101', '127.0.0.1:7102']) });
+ * cache.on('error', console.error); // Keyv reports a failed `get` as a missing key.
+ * await cache.set('user', { name: 'ann' }, 60_000);
+ * await cache.disconnect();
+ * ```
  */
 export class KeyvRxraft {
   /** Keyv 5 offers `iterator` only for the dialects in its own list. */

@@ -57,7 +57,19 @@ interface JobRemoval {
   readonly remove?: string | null;
 }
 
-/** The result is true for the first mark of a firing, and false for all others. */
+/**
+ * The reducer and the initial state for `runOnce`. The state says which firings of each job are
+ * marked as done. A command's result is true for the first mark of a firing, and otherwise false.
+ *
+ * @example
+ * ```ts
+ * import { jobs } from 'rxraft/recipes';
+ * import { replica } from 'rxraft/replica';
+ *
+ * const node = replica({ id: 'a', nodes: { a: '127.0.0.1:7001' }, folder: './data/a', ...jobs });
+ * await node.started; // Pass this node to `runOnce`.
+ * ```
+ */
 export const jobs: Slice<Jobs, JobClaim, boolean> = {
   initialState: {},
   reducer(state, command: JobClaim | JobRemoval) {
@@ -146,9 +158,22 @@ type Work<T> = (firing: number, signal: AbortSignal) => ObservableInput<T>;
  *     firing$          --1---2--x    5-----6--     x: the leader is lost
  *     work             --1---2-------(345)-6--
  *
- *     const r = replica({ id, nodes, folder, ...jobs });
- *     const minute$ = timer(0, 60_000).pipe(map(() => Math.floor(Date.now() / 60_000)));
- *     runOnce(r, 'report', minute$, (minute) => sendReport(minute)).subscribe();
+ * @example
+ * ```ts
+ * import { map, timer } from 'rxjs';
+ * import { jobs, runOnce } from 'rxraft/recipes';
+ * import { replica } from 'rxraft/replica';
+ *
+ * declare const sendReport: (minute: number) => Promise<void>;
+ *
+ * // Run this in three processes, with the arguments a, b and c.
+ * const id = process.argv[2] ?? 'a';
+ * const nodes = { a: '127.0.0.1:7001', b: '127.0.0.1:7002', c: '127.0.0.1:7003' };
+ * const node = replica({ id, nodes, folder: `./data/${id}`, ...jobs });
+ *
+ * const minute$ = timer(0, 60_000).pipe(map(() => Math.floor(Date.now() / 60_000)));
+ * runOnce(node, 'report', minute$, sendReport).subscribe({ error: console.error });
+ * ```
  */
 export function runOnce<T>(
   r: ReplicaPart<Jobs, JobClaim, boolean>,

@@ -149,9 +149,11 @@ export interface LockLease {
  * an Observable is unsubscribed, and the `signal` of an async function is aborted. It starts again
  * as soon as this node has the lock again.
  *
- * If the work takes the same lock again, give both calls the same `owner`. Without owners, a call
- * that begins on this node during the work waits for it, and warns if that work still runs after
- * 10 seconds.
+ * If the work takes the same lock again, give both calls the same `owner`. Otherwise each waits for
+ * the other, and neither ends. The node can't tell such a call from an independent one behind slow
+ * work. So if a call without an `owner` has waited 10 seconds for one holder on its own node,
+ * `onWarning` names the lock, and the call goes on waiting. To wait without that warning, give the
+ * call its own `owner`. To limit the wait, use the `timeout` operator of RxJS.
  *
  * A process can be suspended, and act for a moment after another one has got the lock. Pass the
  * token to what the lock protects, and refuse a token there that is lower than one seen before.
@@ -160,8 +162,22 @@ export interface LockLease {
  *     work             --a-b-c-    a-b|         unsubscribed when the lock is lost
  *     whileLocked      --a-b-c-----a-b|
  *
- *     const r = replica({ id, nodes, folder, ...locks });
- *     whileLocked(r, 'printer', ({ token, signal }) => print(token, signal)).subscribe();
+ * @example
+ * ```ts
+ * import { locks, whileLocked } from 'rxraft/recipes';
+ * import { replica } from 'rxraft/replica';
+ *
+ * declare const print: (token: number, signal: AbortSignal) => Promise<void>;
+ *
+ * // Run this in three processes, with the arguments a, b and c.
+ * const id = process.argv[2] ?? 'a';
+ * const nodes = { a: '127.0.0.1:7001', b: '127.0.0.1:7002', c: '127.0.0.1:7003' };
+ * const node = replica({ id, nodes, folder: `./data/${id}`, ...locks });
+ *
+ * whileLocked(node, 'printer', ({ token, signal }) => print(token, signal)).subscribe({
+ *   error: console.error,
+ * });
+ * ```
  */
 export function whileLocked<T>(
   r: ReplicaPart<Locks, LockCommand, LockResult>,

@@ -42,6 +42,22 @@ const retryDelayMs = 500;
  *     caught up        ---y----------y---
  *     work             ---a-b-c------a-b-       unsubscribed at x and |
  *     whileLeader      ---a-b-c------a-b-|
+ *
+ * @example
+ * ```ts
+ * import { interval, map } from 'rxjs';
+ * import { settings, whileLeader } from 'rxraft/recipes';
+ * import { replica } from 'rxraft/replica';
+ *
+ * // Run this in three processes, with the arguments a, b and c.
+ * const id = process.argv[2] ?? 'a';
+ * const nodes = { a: '127.0.0.1:7001', b: '127.0.0.1:7002', c: '127.0.0.1:7003' };
+ * const node = replica({ id, nodes, folder: `./data/${id}`, ...settings });
+ *
+ * // Only the leader prints. `whileLeader` works with any reducer.
+ * whileLeader(node, ({ term }) => interval(1000).pipe(map(() => `leading in term ${term}`)))
+ *   .subscribe({ next: console.log, error: console.error });
+ * ```
  */
 export function whileLeader<T>(
   node: Pick<AnyReplica, 'status$' | 'read' | 'scheduler'>,

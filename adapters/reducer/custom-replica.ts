@@ -29,8 +29,27 @@ export { fromRedux } from './from-redux.js';
 export type { PreviousReducer, VersionedReducer } from './state/versions.js';
 
 /**
- * Starts a node. Throws a ConfigError for invalid options; a later error ends `state$`, `status$`
- * and `stop()`.
+ * Starts a node of a reducer on the storage and the network that you give it, so it also runs in
+ * browsers and tests. Throws a ConfigError for invalid options. A later error ends `state$`,
+ * `status$` and `stop()`.
+ *
+ * @example
+ * ```ts
+ * import { memoryNetwork } from 'rxraft/network/memory';
+ * import { customReplica } from 'rxraft/replica/custom';
+ * import { memoryStore } from 'rxraft/storage/memory';
+ *
+ * const node = customReplica({
+ *   id: 'a',
+ *   initialVoters: ['a'],
+ *   reducer: (sum: number, by: number) => ({ state: sum + by, result: sum + by }),
+ *   initialState: 40,
+ *   network: memoryNetwork<Uint8Array, Uint8Array>().node('a'),
+ *   store: memoryStore<Uint8Array, Uint8Array>(),
+ * });
+ * console.log(await node.dispatch(2)); // 42
+ * await node.stop();
+ * ```
  */
 export function customReplica<
   State,

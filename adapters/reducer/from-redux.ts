@@ -8,6 +8,9 @@ import { noteInnerReducers } from './checks/purity.js';
  * `(state, action) => state`. Actions are the commands, and each result is null. `initialState`
  * defaults to the reducer's own, as in Redux. Throws a ConfigError.
  *
+ * Middleware and thunks do not run. The reducer runs on every node, so create ids and times in the
+ * `prepare` of an action, not in the reducer.
+ *
  *     const node = replica({ id, nodes, folder, ...fromRedux(todos) });
  *     await node.dispatch(todos.actions.add('milk'));
  */

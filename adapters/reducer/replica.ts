@@ -38,20 +38,26 @@ export type { AccessRole, Identity } from '../rpc/identity.js';
  * Starts a node. A new cluster begins when all its nodes have been started. From then on it works
  * while a majority runs.
  *
- *     const nodes = { a: '127.0.0.1:7001', b: '127.0.0.1:7002', c: '127.0.0.1:7003' };
- *     const add = (sum: number, by: number) => ({ state: sum + by, result: sum + by });
- *     const { state$, dispatch } = replica({
- *       id: 'a', nodes, folder: './data/a', reducer: add, initialState: 0,
- *     });
- *     state$.subscribe((sum) => console.log(sum));
- *     await dispatch(2);
- *
  * The commands `rxraft status`, `add`, `remove` and `snapshot` work with the node. Its address
  * serves the dashboard.
  *
  * Throws a ConfigError for invalid options. `stop()` rejects and the streams end with a ListenError
  * if the address is in use, and with a StoreError if the folder is damaged or belongs to another
  * node. `started`, `dispatch` and `read` reject with the same reason, and `onWarning` gets it.
+ *
+ * @example
+ * ```ts
+ * import { replica } from 'rxraft/replica';
+ *
+ * // Run this in three processes, with the arguments a, b and c.
+ * const id = process.argv[2] ?? 'a';
+ * const nodes = { a: '127.0.0.1:7001', b: '127.0.0.1:7002', c: '127.0.0.1:7003' };
+ * const reducer = (sum: number, by: number) => ({ state: sum + by, result: sum + by });
+ *
+ * const node = replica({ id, nodes, folder: `./data/${id}`, reducer, initialState: 0 });
+ * node.state$.subscribe({ next: console.log, error: console.error });
+ * await node.dispatch(2);
+ * ```
  */
 export function replica<
   State,

@@ -11,6 +11,7 @@ import { Nodes } from './nodes.js';
 const root = fileURLToPath(new URL('../../', import.meta.url));
 const pages = [
   ...['cluster', 'security', 'monitoring', 'recovery', 'key-value'].map((page) => `guides/${page}`),
+  'reference/key-value',
   'reference/limits',
 ];
 const manual = pages.map((page) => readFileSync(`${root}docs/${page}.md`, 'utf8')).join('\n');

@@ -22,7 +22,7 @@ const mainExports: Record<string, string> = {
   './react': 'useQuery',
   './angular': 'provideClient',
   './replica': 'replica',
-  './replica/custom': 'replicaOn',
+  './replica/custom': 'customReplica',
   './room': 'room',
   './relay': 'relay',
   './client': 'client',
