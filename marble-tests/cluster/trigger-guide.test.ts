@@ -1,4 +1,4 @@
-/** Runs the program and the commands of docs/guides/triggers.md. */
+/** Runs the program and the commands of the guide and the reference on triggers. */
 import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { noop } from 'rxjs';
 import type { App } from '../../adapters/app/index.js';
@@ -9,7 +9,10 @@ import { Snippets } from '../snippets.js';
 import { cleanUp, temporaryFolder, until } from './cluster.js';
 import { consoleBlocks, terminal } from './terminal.js';
 
-const guide = new Snippets('docs/guides/triggers.md', 'trigger-guide');
+const guide = new Snippets(
+  ['docs/guides/triggers.md', 'docs/reference/triggers.md'],
+  'trigger-guide',
+);
 
 afterEach(cleanUp);
 afterEach(() => guide.remove());

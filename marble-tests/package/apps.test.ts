@@ -21,7 +21,7 @@ import { errorsOf, Snippets } from '../snippets.js';
 type Guide = App<
   App['user'],
   App['tables'],
-  Record<'hold' | 'pay' | 'join' | 'add', Procedure<'command', true>> &
+  Record<'hold' | 'pay' | 'buy' | 'add', Procedure<'command', true>> &
     Record<'mine' | 'progress' | 'tagged' | 'search', Procedure<'query', true>>
 >;
 
@@ -39,9 +39,13 @@ const files = new Map(
     ([, name = '', extension, code = '']) => [name, guide.write(code, name, extension)],
   ),
 );
-guide.write(
+const yourCode = guide.write(
   `export const userOf = (cookie?: string) => (cookie ? { id: cookie } : null);
-   export const sendMail = async (_to: string, _options: object) => undefined;`,
+   export const keys: string[] = [];
+   export async function chargeCard(_who: string, _cents: number, how: Options): Promise<void> {
+     if (keys.push(how.idempotencyKey) === 1) throw new Error('the answer was lost');
+   }
+   type Options = { idempotencyKey: string; signal: AbortSignal };`,
   'your-code',
 );
 
@@ -77,18 +81,23 @@ it('compiles', () => {
   expect(errorsOf([...files.values()])).toEqual([]);
 });
 
-describe('its own test', async () => {
+describe('its own tests', async () => {
+  await load('seats.test');
   await load('reports.test');
 });
 
-it('runs a task', async () => {
-  const cluster = new AppCluster((await load<{ signup: Guide }>('signup')).signup);
+it('repeats a charge with the same idempotency key, and charges an order once', async () => {
+  const { billing } = await load<{ billing: Guide }>('billing');
+  const cluster = new AppCluster(billing, { onError: () => undefined });
   onTestFinished(() => cluster.stop());
   const { command, query } = cluster.connect(ann);
-  await command.join('ann@example.com');
-  expect(await firstValueFrom(query.progress().pipe(filter((each) => each !== 'pending')))).toBe(
-    'sent',
-  );
+  const id = crypto.randomUUID();
+  await command.buy(id);
+  await command.buy(id);
+  const end$ = query.progress(id).pipe(filter((each) => each !== 'charging'));
+  expect(await firstValueFrom(end$)).toBe('paid');
+  const { keys } = (await import(/* @vite-ignore */ yourCode)) as { keys: string[] };
+  expect(keys).toEqual([expect.any(String), keys[0]]);
 });
 
 it('finds posts by a tag, and by the start of a word', async () => {

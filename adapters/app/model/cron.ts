@@ -10,9 +10,21 @@ export interface CronOptions {
 }
 
 /**
- * Repeats an internal command or a task, without a user or an input. Throws a ConfigError.
+ * Repeats an internal command or a task, without a user or an input. The expression has minute,
+ * hour, day, month and weekday, and optionally the seconds before them. Throws a ConfigError for an
+ * invalid expression or time zone.
  *
- *     app({ digest: cron('0 8 * * MON-FRI', task(sendDigest), { timeZone: 'Europe/Berlin' }) })
+ * @example
+ * ```ts
+ * import { cron, defineApp, table } from 'rxraft/app';
+ * import { z } from 'zod';
+ *
+ * const { app, command } = defineApp({ user: z.string(), tables: { days: table(z.string()) } });
+ * const open = command.internal(({ db, cronTime }) => db.days.set(String(cronTime), 'open'));
+ *
+ * // At 8:00 in Berlin, on each working day.
+ * export const shop = app({ open: cron('0 8 * * MON-FRI', open, { timeZone: 'Europe/Berlin' }) });
+ * ```
  */
 export function cron<P extends Procedure<'command' | 'task', false, [unknown?]>>(
   expression: string,

@@ -22,7 +22,7 @@ export interface Paging {
 }
 
 export interface When {
-  /** Default 0. */
+  /** The delay in milliseconds. Default 0: right after the commit. */
   readonly afterMs?: number;
   /** Instead of `afterMs`: a Date, or its milliseconds. */
   readonly at?: number | Date;
@@ -31,8 +31,9 @@ export interface When {
   /** Of `cron`, such as `Europe/Berlin`. Default `UTC`. */
   readonly timeZone?: string;
   /**
-   * Replaces the timer that has this name and key. If that is a running task, the new one waits
-   * for the end of its attempt. Default: a new timer.
+   * Names the timer, so that `cancel` can remove it. A new timer replaces the one that has the same
+   * procedure and key. If that is a running task, the new task waits for the end of its attempt.
+   * Default: a new timer, which replaces none.
    */
   readonly key?: string;
 }
@@ -49,11 +50,23 @@ type AnyTarget = any;
 export interface CommandContext<User, Tables extends TableDefinitions, Db = Database<Tables>> {
   readonly db: Db;
   readonly user: User;
-  /** `Date.now()` of the leader. In a marble diagram, the virtual time. */
+  /**
+   * The leader's `Date.now()`. Use it instead of `Date.now()`, because in a test it is the virtual
+   * time. After a failover, it can be lower than before.
+   */
   readonly now: number;
   /** In a run of a cron: the time of its firing, in milliseconds. */
   readonly cronTime?: number | undefined;
-  /** Runs a command or task later, for the same user, if this command is applied. */
+  /**
+   * Runs a command or task later, for the same user. The timer is part of this transaction, so a
+   * command that throws sets no timer.
+   *
+   * Give the name of the command or task, or the procedure itself. With the procedure, the compiler
+   * checks the input. A command that schedules itself in this way needs a body in braces, so that
+   * TypeScript can infer its type.
+   *
+   *     schedule({ afterMs: 600_000, key: id }, release, id);
+   */
   readonly schedule: {
     <Args extends unknown[], Target = unknown>(
       when: When,
@@ -68,7 +81,11 @@ export interface CommandContext<User, Tables extends TableDefinitions, Db = Data
     ): void;
     <_Args extends unknown[], _Target = unknown>(when: When, name: string, input?: unknown): void;
   };
-  /** False: there is no such timer. A task that has begun runs on. */
+  /**
+   * Removes the timer, task or cron that `schedule` has set with this name and key. It also takes
+   * the procedure instead of its name. Returns false if there is none. An attempt of a task that
+   * has already begun runs on.
+   */
   readonly cancel: {
     <_Target>(this: never, name: AnyTarget, key: string): boolean;
     <Target>(name: string | (Target & Procedure<'command' | 'task'>), key: string): boolean;
@@ -76,19 +93,28 @@ export interface CommandContext<User, Tables extends TableDefinitions, Db = Data
 }
 
 export interface TaskContext<User> {
+  /** The user of the command that has scheduled the task, or null if it had none. */
   readonly user: User | null;
   /**
-   * The same in each attempt, and when a restored timer or cron schedules this task again with the
-   * same key. Give it to the other system, so that it acts once.
+   * Give this string to the other system, so that it acts only once. It is the same in each
+   * attempt.
+   *
+   * After a restore from a backup, it is the same only if the task was pending in the backup, or if
+   * a restored timer or cron schedules the task again in the same way. For a payment that must
+   * never be repeated, use a key from your data instead, such as `refund-${orderId}`.
    */
   readonly idempotencyKey: string;
-  /** From 1. */
+  /** The number of this attempt, from 1. */
   readonly attempt: number;
   /** In a run of a cron: the time of its firing, in milliseconds. */
   readonly cronTime?: number | undefined;
   /** Aborted at the timeout, at `rxraft hold`, and when this node stops leading. */
   readonly signal: AbortSignal;
-  /** Runs a command, for example to store a result, or reads a query once. */
+  /**
+   * Runs a command, for example to store a result, or reads a query once, and returns its result.
+   * Each attempt of the task runs the command anew, so the command must be safe to repeat. Give the
+   * name, or the procedure itself, so that the compiler checks the input.
+   */
   readonly run: {
     <Args extends unknown[], Result, Target = unknown>(
       procedure: Target & Procedure<'command' | 'query', boolean, Args, Result>,
@@ -107,18 +133,30 @@ export interface TaskContext<User> {
 }
 
 export interface TaskOptions {
-  /** Default 20, which take about 8 hours. */
+  /**
+   * How often the task is tried. Default 20, which take about 8 hours. If the leader changes during
+   * an attempt, the task runs again even with `attempts: 1`.
+   */
   readonly attempts?: number;
-  /** The first pause. It doubles, up to an hour. Default 1,000. */
+  /**
+   * The pause after the first failed attempt. It doubles with each further failure, up to an hour.
+   * Default 1,000.
+   */
   readonly backoffMs?: number;
-  /** For one attempt. A new leader waits as long for an attempt of the old one. Default 30,000. */
+  /**
+   * After this time, an attempt fails and its `signal` is aborted. A new leader waits as long
+   * before it repeats an attempt of the old leader. Default 30,000.
+   */
   readonly timeoutMs?: number;
   /** The command that gets the input after the last attempt has failed. Default: none. */
   readonly onFailed?: string;
 }
 
 export type TaskOptionsWith<Command> = Omit<TaskOptions, 'onFailed'> & {
-  /** A command, or its name. It gets the input when the last attempt has failed. Default: none. */
+  /**
+   * The command that gets the task's input after the last attempt has failed. Give its name, or the
+   * command itself, so that the compiler checks the input. Default: none.
+   */
   readonly onFailed?: string | Command;
 };
 
@@ -186,7 +224,41 @@ export interface Guardable<K extends Kind, IsPublic extends boolean, Context, Ne
   <Result>(
     run: WithoutInput<Needed, (context: Context) => Result>,
   ): Procedure<K, IsPublic, [], Result>;
-  /** Returns a function like this one, whose procedures first pass the guard. */
+  /**
+   * Adds a guard: a check that runs before the body of each procedure that you define with the
+   * returned function. The guard gets the context and the validated input, and must be synchronous.
+   *
+   * - To refuse the call, the guard throws a `Refused`. Returning `false` is an error.
+   * - To allow the call, it returns nothing, or a plain object. The fields of that object are added
+   *   to the context, and replace fields of the same name, such as `db`.
+   * - Guards chain, as in `.use(member).use(owner)`. Each one sees the fields of those before it.
+   *
+   * @example
+   * ```ts
+   * import type { ContextOf } from 'rxraft/app';
+   * import { defineApp, Refused, table } from 'rxraft/app';
+   * import { z } from 'zod';
+   *
+   * const { app, command, query } = defineApp({
+   *   user: z.object({ id: z.string() }),
+   *   tables: { roles: table(z.enum(['owner', 'member'])), names: table(z.string()) },
+   * });
+   *
+   * function member({ db, user }: ContextOf<typeof query>, { team }: { team: string }) {
+   *   const role = db.roles.get(`${team}/${user.id}`);
+   *   if (role === undefined) throw new Refused('forbidden');
+   *   return { role };
+   * }
+   *
+   * const Renaming = z.object({ team: z.string(), name: z.string() });
+   * export const teams = app({
+   *   rename: command.use(member)(Renaming, ({ db, role }, { team, name }) => {
+   *     if (role !== 'owner') throw new Refused('only-owners');
+   *     db.names.set(team, name);
+   *   }),
+   * });
+   * ```
+   */
   readonly use: <Added extends Additions, Input = Needed>(
     guard: (context: Context, input: Input) => Added,
   ) => Guardable<K, IsPublic, Guarded<Context, Added>, Needed & Input>;
@@ -197,7 +269,21 @@ export interface GuardableQuery<
   Context,
   Needed = unknown,
 > extends Guardable<'query', IsPublic, Context, Needed> {
-  /** Returns a function like this one, whose queries first pass the guard. */
+  /**
+   * Adds a guard: a check that runs before the body of each query that you define with the returned
+   * function. The guard gets the context and the validated input, and must be synchronous.
+   *
+   * - To refuse the call, the guard throws a `Refused`. Returning `false` is an error.
+   * - To allow the call, it returns nothing, or a plain object. The fields of that object are added
+   *   to the context, and replace fields of the same name, such as `db`.
+   * - Guards chain, as in `.use(member).use(owner)`. Each one sees the fields of those before it.
+   *
+   * The guards of a live query run again before each new result, and when what they have read
+   * changes. If a guard then refuses, the query ends with that error. A query with a guard runs
+   * once for each user, unless you define it with `shared`.
+   *
+   *     query.use(member)(Team, ({ db }, { team }) => db.names.get(team) ?? null)
+   */
   readonly use: <Added extends Additions, Input = Needed>(
     guard: (context: Context, input: Input) => Added,
   ) => GuardableQuery<IsPublic, Guarded<Context, Added>, Needed & Input>;
@@ -258,19 +344,27 @@ export interface DefinePresence<Tables extends TableDefinitions, Context, Needed
       (context: Context & { readonly now: number }) => InputOf<Tables[Name]['schema']>
     >,
   ): Procedure<'query', true, [], string>;
+  /**
+   * Adds a guard, as `query.use` does: a check that throws a `Refused`, or returns nothing, or
+   * returns more fields for the context.
+   */
   readonly use: <Added extends Additions, Input = Needed>(
     guard: (context: Context, input: Input) => Added,
   ) => DefinePresence<Tables, Guarded<Context, Added>, Needed & Input>;
 }
 
 export interface AppSchema<U extends Schema, Tables extends TableDefinitions> {
-  /** What `authenticate` returns. */
+  /** The schema of the user that `authenticate` returns. */
   readonly user: U;
   /**
-   * Names a user for limits, repeated commands and `disconnect`. It must not change between logins.
-   * Default: the field `id`, or else the whole user.
+   * Returns the string that identifies a user for limits, for repeated commands and for
+   * `disconnect`, as in `(user) => user.email`. It must not change between logins. If ids are
+   * unique only within a tenant, include the tenant.
+   *
+   * Default: the user's field `id`. Without that field, the whole object identifies the user.
    */
   userId?(user: OutputOf<U>): string;
+  /** The tables by their names, each made with `table`. */
   readonly tables: Tables;
 }
 
@@ -293,28 +387,43 @@ export interface GroupedApp<
 
 export interface AppBuilder<U extends Schema, Tables extends TableDefinitions> {
   /**
-   * Changes records, in one transaction on the leader. It may run more than once, and is applied
-   * once. So it is synchronous, and schedules a task for any other effect.
+   * Defines a command, which changes records in one transaction on the leader. Each user can call
+   * it, so check the user's rights in its body, or in a guard with `use`.
+   *
+   * Its function may run more than once, but its writes are applied once. So it must be
+   * synchronous, and schedule a task for any other effect. If it throws, it writes nothing. The
+   * caller gets the code of a `Refused`, and `rxraft/internal` for any other exception.
    */
   readonly command: Guardable<
     'command',
     true,
     CommandContext<OutputOf<U>, Tables, CommandDatabase<Tables>>
   > & {
-    /** For timers, tasks and the server. No page reaches it. */
+    /**
+     * Defines a command for timers, tasks and the server, which no page can call. Its `user` is
+     * null if the caller has no user.
+     */
     readonly internal: Guardable<
       'command',
       false,
       CommandContext<OutputOf<U> | null, Tables, CommandDatabase<Tables>>
     >;
   };
-  /** Runs again when a record that it has read changes. It must depend on nothing else. */
+  /**
+   * Defines a live query, which each user can call. It runs again when a record or range that it
+   * has read changes. So it must depend only on `db`, `user` and its input, and not on the time.
+   */
   readonly query: GuardableQuery<true, QueryContext<OutputOf<U>, Tables> & Paging> & {
+    /** Defines a query for tasks and the server, which no page can call. */
     readonly internal: GuardableQuery<false, QueryContext<OutputOf<U> | null, Tables> & Paging>;
   };
   /** A query whose subscription keeps a record in the table. Its value is the key of that. */
   readonly presence: DefinePresence<Tables, QueryContext<OutputOf<U>, Tables>>;
-  /** Async work that a command schedules. It runs on the leader, at least once. */
+  /**
+   * Defines async work, such as a call to another system, which a command starts with `schedule`.
+   * It runs on the leader, after the commit, at least once. If it throws, it is tried again, but a
+   * `Refused` ends it at once. It has no `db`: it reads and writes with `run`.
+   */
   readonly task: {
     <Args extends unknown[] = unknown[]>(
       run: (context: TaskContext<OutputOf<U>>) => ObservableInput<unknown>,
@@ -327,12 +436,29 @@ export interface AppBuilder<U extends Schema, Tables extends TableDefinitions> {
     ): Procedure<'task', false, ArgsOf<InputOf<S>>>;
   };
   /**
-   * Runs in the transaction of each write to the table. If it throws, that write fails.
+   * Defines a function that runs in the transaction of each write to the table. If it throws, that
+   * write fails. Like a command, it is synchronous, and may run more than once.
    *
-   *     trigger('orders', ({ db }, { before, after }) => {
-   *       const step = (after?.cents ?? 0) - (before?.cents ?? 0);
-   *       db.totals.set('all', (db.totals.get('all') ?? 0) + step);
-   *     }, { existing: true })
+   * Its name in `app({ … })` and its table identify it. A renamed trigger with `existing` gets all
+   * stored records again, so give it a new place for its total.
+   *
+   * @example
+   * ```ts
+   * import { defineApp, table } from 'rxraft/app';
+   * import { z } from 'zod';
+   *
+   * const { app, trigger } = defineApp({
+   *   user: z.string(),
+   *   tables: { orders: table(z.object({ cents: z.int() })), totals: table(z.int()) },
+   * });
+   *
+   * export const shop = app({
+   *   revenue: trigger('orders', ({ db }, { before, after }) => {
+   *     const step = (after?.cents ?? 0) - (before?.cents ?? 0);
+   *     db.totals.set('all', (db.totals.get('all') ?? 0) + step);
+   *   }, { existing: true }),
+   * });
+   * ```
    */
   readonly trigger: DefineTrigger<
     Tables,
@@ -341,13 +467,36 @@ export interface AppBuilder<U extends Schema, Tables extends TableDefinitions> {
       readonly user: OutputOf<U> | null;
     }
   >;
+  /** Names the commands, queries, tasks and triggers, and returns the app for `startApp`. */
   readonly app: {
     <P extends Procedures>(procedures: P): App<U, Tables, P>;
     <G extends Group>(groups: G): GroupedApp<U, Tables, G>;
   };
 }
 
-/** Its functions throw a ConfigError for an invalid definition. */
+/**
+ * Declares the user and the tables of an app, and returns the typed functions that define its
+ * commands, queries, tasks and triggers. They throw a ConfigError for an invalid definition.
+ *
+ * @example
+ * ```ts
+ * import { defineApp, Refused, table } from 'rxraft/app';
+ * import { z } from 'zod';
+ *
+ * const { app, command, query } = defineApp({
+ *   user: z.object({ id: z.string() }),
+ *   tables: { seats: table(z.object({ owner: z.string() })) },
+ * });
+ *
+ * export const seats = app({
+ *   take: command(z.string(), ({ db, user }, seat) => {
+ *     if (db.seats.get(seat)) throw new Refused('taken', `${seat} is taken`);
+ *     db.seats.set(seat, { owner: user.id });
+ *   }),
+ *   taken: query(({ db }) => db.seats.keys()),
+ * });
+ * ```
+ */
 export function defineApp<U extends Schema, Tables extends TableDefinitions>(
   schema: AppSchema<U, Tables>,
 ): AppBuilder<U, Tables> {

@@ -45,6 +45,10 @@ export interface TableDefinition<
   Defaults = object,
 > {
   readonly schema: S;
+  /**
+   * The indexes by their names. Each lists fields that are strings, numbers, booleans or dates, and
+   * becomes a method of the table. An index named `patch` or `page` hides that method.
+   */
   readonly indexes: Indexes;
   /** Reads and indexes see these values for records that lack the field. */
   readonly defaults?: Defaults;
@@ -66,14 +70,27 @@ type TableOptions<S extends Schema, Indexes, Defaults = never> = Partial<
 export type TableDefinitions = Readonly<Record<string, TableDefinition<Schema, object>>>;
 
 /**
- * Records by a key of text. The schema checks each record that is written.
+ * Declares a table, which holds records under string keys. The schema checks each record that is
+ * written. Records are plain data, and may contain a `Date`.
  *
- *     table(Seat, { indexes: { byOwner: ['owner', 'since'], byTicket: { unique: ['ticket'] } } })
+ * @example
+ * ```ts
+ * import { table } from 'rxraft/app';
+ * import { z } from 'zod';
+ *
+ * const Seat = z.object({ owner: z.string(), since: z.number(), ticket: z.string().optional() });
+ *
+ * // A query then reads db.seats.byOwner('ann').values(), or db.seats.byTicket('T7').first().
+ * export const seats = table(Seat, {
+ *   indexes: { byOwner: ['owner', 'since'], byTicket: { unique: ['ticket'] } },
+ * });
+ * ```
  */
 export function table<
   S extends Schema,
   const Indexes extends { [Name in keyof Indexes]: IndexOf<OutputOf<S>> } = object,
 >(schema: S, options?: TableOptions<S, Indexes>): TableDefinition<S, Indexes>;
+/** Declares a table with `defaults`. The types of reads then include the fields that have one. */
 export function table<
   S extends Schema,
   const Indexes extends { [Name in keyof Indexes]: IndexOf<OutputOf<S>> } = object,
@@ -96,11 +113,22 @@ export interface Bounds<Value> {
 
 /** Records in the order of an index, and then of their keys. Each read returns new objects. */
 export interface Selection<Row, Next = string> {
-  /** Limits the next field of the index, or else the key. */
+  /**
+   * Limits the first field of the index that the selection has no value for, or else the key. With
+   * an index on `owner` and `since`, `byOwner('ann').range({ gte: 5 })` limits `since`.
+   */
   range(bounds: Bounds<Next>): Selection<Row, Next>;
+  /** Begins at the end. */
   reverse(): Selection<Row, Next>;
-  /** Continues after the last entry of a page. Of the record, it needs the fields of the index. */
+  /**
+   * Continues after this entry, so that you can work through a table in batches. Only an index
+   * needs `record`, with those fields of the index that the selection has no value for.
+   *
+   * For a live list, use `page` instead: two live queries with `after` and `take` lose the records
+   * that move from one query's part of the list to the other's.
+   */
   after(key: string, record?: Partial<Row>): Selection<Row, Next>;
+  /** Stops after this many records. Call it after `range`, `reverse` and `after`. */
   take(count: number): Selection<Row, Next>;
   keys(): string[];
   values(): Row[];
@@ -133,11 +161,14 @@ export type TableReader<Row, Indexes> = Selection<Row> & {
 
 export interface TableWriter<Row> {
   /**
-   * Adds the record, or replaces it as a whole. Throws a Refused with the code `duplicate` if a
-   * unique index has these values.
+   * Adds the record, or replaces it as a whole. Throws a Refused with the code `duplicate` if
+   * another record has the same values in a unique index.
+   *
+   * It stores the output of the table's schema, so a transform in that schema runs again at each
+   * write. Put transforms into the schemas of inputs instead.
    */
   set(key: string, record: Row): void;
-  /** False: there is no such record. */
+  /** Deletes the record. Returns false if there is no such record. */
   delete(key: string): boolean;
 }
 
@@ -148,12 +179,18 @@ type ChangesOf<Row> = unknown extends Row
 /** An alias, which a user's declarations can spell out. An interface would need a public name. */
 type TablePatcher<Row> = {
   /**
-   * Changes these top-level fields, and keeps the others as they are stored. `undefined` removes an
-   * optional field. The schema checks the whole record. A field that it has kept before the patch
-   * and drops after it, as when a union changes its option, is removed. Throws a Refused with the
-   * code `missing` if there is no such record, or `duplicate` as `set` does.
+   * Changes these top-level fields, and keeps the others as they are stored. Throws a Refused with
+   * the code `missing` if there is no such record, or `duplicate` as `set` does.
    *
    *     db.seats.patch('A1', { isPaid: true, heldUntil: undefined });
+   *
+   * - `undefined` removes an optional field. A value for a field that the schema lacks is an error.
+   * - The schema checks the whole record. But `patch` stores only the fields that you name, and
+   *   missing fields that the schema fills in. So use `set` if the schema computes one field from
+   *   another, or does not accept its own output.
+   * - A field that the schema kept before the patch, and drops after it, is removed. If only the
+   *   option `link` of a union has a `token`, `patch(id, { access: 'private' })` removes the token.
+   *   A strict schema refuses that patch, unless the patch also has `token: undefined`.
    */
   patch(key: string, changes: ChangesOf<Row>): void;
 };

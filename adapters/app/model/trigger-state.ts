@@ -12,8 +12,11 @@ export interface TriggerState {
 export const readTrigger: unique symbol = Symbol.for('rxraft.readTrigger');
 
 /**
- * A query that calls it runs again when the answer changes. It also takes a spread of `db` that
- * still has one of its tables, or a selection of one. Throws a TypeError.
+ * Tells a query or command whether it can rely on the results of a trigger. A live query that calls
+ * it runs again when the answer changes.
+ *
+ * It also takes a copy such as `{ ...db, orders }` from a guard, if that copy still has one of the
+ * tables, or a selection of one. Otherwise it throws a TypeError.
  *
  *     query(({ db }) => (triggerState(db, 'revenue').isComplete ? db.totals.entries() : null))
  */

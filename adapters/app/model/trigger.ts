@@ -11,16 +11,26 @@ export type TriggerContext<Tables extends TableDefinitions> = Pick<
 
 export interface TriggerChange<Row> {
   readonly key: string;
-  /** Undefined: the record is new, or the pass has reached it. */
+  /** The record before the write. Undefined if it is new, or if `existing` shows a stored one. */
   readonly before: Row | undefined;
-  /** Undefined: the record is deleted. */
+  /**
+   * The record as this write left it, or undefined if it was deleted. Another trigger may have
+   * changed it since, so never pass it to `set`: use `patch`, or read the record from `db`.
+   */
   readonly after: Row | undefined;
-  /** Set if this migration writes, or an operator during it. The records may have older shapes. */
+  /**
+   * The name of the migration, if a migration makes this write, or an operator during one. `before`
+   * and `after` may then have older shapes than their type says.
+   */
   readonly migration?: string;
 }
 
 export interface TriggerOptions {
-  /** A pass also shows it each stored record once, as an insert. Default false. */
+  /**
+   * Also calls the trigger once for each stored record, as if it had just been inserted. This pass
+   * runs in the background, and `triggerState` tells when it is complete. Writes to records that
+   * the pass has not reached do not fire the trigger, so leave this off for a rule. Default false.
+   */
   readonly existing?: boolean;
 }
 
