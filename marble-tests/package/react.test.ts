@@ -14,8 +14,11 @@ const blocksOf = ({ text }: Snippets): string[][] => [
   ...text.matchAll(/```tsx?\n\/\/ (\S+)\.(tsx?)\n([^]*?)```/g),
 ];
 const imported = blocksOf(
-  new Snippets(['docs/guides/app-data.md', 'docs/guides/pages.md'], 'react'),
-).filter(([, name]) => name === 'seats' || name === 'api');
+  new Snippets(
+    ['docs/guides/app-data.md', 'docs/guides/pages.md', 'docs/reference/pages.md'],
+    'react',
+  ),
+).filter(([, name]) => name === 'seats' || name === 'api' || name === 'fallback');
 const files = new Map(
   [...imported, ...blocksOf(guide)].map(([, name = '', extension, code = '']) => [
     name,

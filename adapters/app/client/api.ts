@@ -24,12 +24,19 @@ type Functions<P, K extends Kind, IsPublic> = {
 
 export interface Api<A extends App, IsPublic extends boolean = true> {
   /**
-   * Resolves when the command is committed, and the queries of this object show it. Rejects with a
-   * Refused or another AppError.
+   * A command resolves when it is committed, and the queries of this object show its effect. It
+   * rejects with a Refused or another AppError. It uses its input as it was at the call, so you may
+   * clear a form at once.
    */
   readonly command: Functions<GroupsOf<A>, 'command', IsPublic>;
   /**
-   * Emits the value now, and after each change of it. Errors with a Refused or another AppError.
+   * A query emits its current value, and then each change. It errors with a Refused or another
+   * AppError. It uses its input as it was at the call.
+   *
+   * In a page, calls whose inputs have the same JSON return the same Observable, so a template may
+   * call a query at each render. After an error, the next call returns a new Observable, so a
+   * button "Try again" can call the query again. If the new Observable fails too, calls keep
+   * returning it for 250 ms, so that a template does not loop.
    */
   readonly query: Functions<GroupsOf<A>, 'query', IsPublic>;
 }

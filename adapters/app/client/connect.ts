@@ -25,9 +25,16 @@ export { preload } from './preload.js';
 export { withRefusals } from './refusals.js';
 
 export interface ConnectOptions {
-  /** For a command with all its repetitions, up to half an hour. Default 30,000. */
+  /**
+   * How long the client repeats a command before it fails with `rxraft/unavailable`. Up to half an
+   * hour. Default 30,000.
+   */
   readonly timeoutMs?: number;
-  /** On Node 20, give the `WebSocket` of the package `ws`. Default: the global one. */
+  /**
+   * The class of the socket. Default: the global `WebSocket`. On Node 20, pass the `WebSocket` of
+   * the package `ws`. To send a cookie from Node, pass a subclass of that class whose constructor
+   * calls `super(url, { headers: { cookie } })`.
+   */
   readonly webSocket?: new (url: string) => unknown;
 }
 
@@ -35,17 +42,32 @@ export interface ConnectOptions {
 const maxTimeoutMs = 1_800_000;
 
 /**
- * `url`: the path of `attach`, or the URLs of several nodes, which it tries in turn. The client
- * reconnects, subscribes again, and repeats its pending commands, which are applied once. Throws a
- * TypeError for invalid options. In a server render, a path gives a client that stays idle.
+ * Connects a page to an app, and returns the app's commands and queries. After a lost connection,
+ * the client reconnects, subscribes again, and repeats its pending commands, which are applied only
+ * once. Throws a TypeError for invalid options.
  *
- *     const api = connect<typeof seats>('/live');
- *     api.query.mine().subscribe(render);
- *     await api.command.hold('A1');
+ * `url` is the path that the server has given to `attach`, a whole URL, or the URLs of several
+ * nodes, which the client tries in turn. It may also be a function that returns the URL for each
+ * connection, for example with a fresh token.
  *
- * A function gives the URL for each connection:
+ * To connect from Node, pass a whole URL. Outside of a browser, a path gives a client that stays
+ * idle, so a server render can import the module that calls `connect`.
  *
- *     connect<typeof seats>(async () => `/live?token=${await freshToken()}`);
+ * @example
+ * ```ts
+ * import { connect } from 'rxraft/app/client';
+ * import type { App, Procedure } from 'rxraft/app';
+ *
+ * // In your page: import type { seats } from './seats.js';
+ * declare const seats: App<App['user'], App['tables'], {
+ *   hold: Procedure<'command', true, [id: string], void>;
+ *   mine: Procedure<'query', true, [], string[]>;
+ * }>;
+ *
+ * const api = connect<typeof seats>('/live');
+ * api.query.mine().subscribe((ids) => console.log(ids));
+ * await api.command.hold('A1');
+ * ```
  */
 export function connect<A extends App>(
   url: string | readonly string[] | UrlFunction,

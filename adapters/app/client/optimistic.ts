@@ -14,7 +14,11 @@ export interface OptimisticView {
     query: Query<Args, Value>,
     ...input: NoInfer<Args>
   ): Value | undefined;
-  /** `change` runs again for each new value. It returns a value, or changes its copy in place. */
+  /**
+   * Changes what the page shows for this query and input. For a query without input, pass
+   * `undefined`. `change` runs again on a copy of each new value. It returns a value, or changes
+   * the copy in place. If it throws, the error is logged, and the update is left out.
+   */
   update<Args extends unknown[], Value>(
     query: Query<Args, Value>,
     input: NoInfer<Args>[0],
@@ -23,15 +27,37 @@ export interface OptimisticView {
 }
 
 /**
- * Returns a function like the command. Its updates show at once. They end in the step whose values
- * have the command's own effect, or when it fails. Throws a TypeError.
+ * Wraps a command, so that the page shows its expected effect at once. `predict` describes that
+ * effect. The prediction ends when the queries show the command's real effect, or when the command
+ * fails. Throws a TypeError unless `command` is a command of `connect`.
  *
  *     node     a-----b------c     b: a change by another user. c: with the command
  *     call     ---x
  *     query    a--A--B------c
  *
- *     const add = optimistic(api.command.add, (view, text) =>
- *       view.update(api.query.all, undefined, (all) => [...all, text]));
+ * `predict` gets a copy of the input, but instances of classes in it are not copied. The updates of
+ * each pending command run again for each new value. So to change many rows, send one command
+ * instead of one for each row.
+ *
+ * Let the page choose the key of a new record, so that its row keeps that key when the real value
+ * arrives. The new row may subscribe to queries at once, because a subscription waits for the
+ * page's earlier commands.
+ *
+ * @example
+ * ```ts
+ * import type { Observable } from 'rxjs';
+ * import { optimistic } from 'rxraft/app/client';
+ *
+ * declare const api: {
+ *   command: { hold(id: string): Promise<void> };
+ *   query: { mine(): Observable<string[]> };
+ * }; // from connect
+ *
+ * const hold = optimistic(api.command.hold, (view, id) =>
+ *   view.update(api.query.mine, undefined, (mine) => [...mine, id]),
+ * );
+ * await hold('A1');
+ * ```
  */
 export function optimistic<Args extends unknown[], Result>(
   command: (...input: Args) => Promise<Result>,

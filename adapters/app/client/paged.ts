@@ -32,13 +32,27 @@ export interface Paged<Item> {
 }
 
 /**
- * For a query that returns `selection.page(page)`. The items are always the start of the list at
- * one revision, without a gap or a repeat. If the query selects another list, it begins again at
- * the first page. With `recovers`, a refusal is a state instead of an error. Throws a TypeError.
+ * Loads a live list in pages, from a query that returns `selection.page(page)`. The items are
+ * always the start of the list at one revision, without a gap or a repeat. If the query selects
+ * another list, the list begins again at its first page. Throws a TypeError.
  *
- *     const comments = paged(api.query.comments.list, { card }, { size: 20 });
- *     comments.state$.subscribe(render);
- *     button.onclick = comments.more;
+ * A refusal ends `state$` with an error. With the option `recovers: true`, `state$` instead emits a
+ * state with `refusal` and no items, and has the items again when the user gets the right.
+ *
+ * @example
+ * ```ts
+ * import type { Observable } from 'rxjs';
+ * import type { Page } from 'rxraft/app';
+ * import { paged } from 'rxraft/app/client';
+ *
+ * // From connect:
+ * declare const api: { query: { comments(room: string): Observable<Page<string>> } };
+ * declare const button: { onclick: () => void };
+ *
+ * const comments = paged(api.query.comments, 'lobby', { size: 20 });
+ * comments.state$.subscribe(({ items, hasMore }) => console.log(items, hasMore));
+ * button.onclick = comments.more;
+ * ```
  */
 export function paged<Args extends unknown[], Item>(
   query: (...input: Args) => Observable<Page<Item>>,

@@ -16,9 +16,21 @@ export interface Preloaded<Value> {
 const advice = 'preload needs a query of a running node, such as node.as(user).query.name';
 
 /**
- * Rejects as the query does. `options`: for the first page of a list.
+ * Reads a query once on the server, for `usePreloadedQuery`. For a list, pass `{ size }` as
+ * `options`, and give the result to `usePagedQuery` as its option `preloaded`.
  *
- *     const cards = await preload(node.as(user).query.cards.list, { board });
+ * Rejects as the query does. Check the error by its `code`: `instanceof Refused` is false if your
+ * framework bundles its own copy of rxraft.
+ *
+ * @example
+ * ```ts
+ * import type { Observable } from 'rxjs';
+ * import { preload } from 'rxraft/app/client';
+ *
+ * declare const ann: { query: { taken(row: string): Observable<string[]> } }; // node.as(user)
+ *
+ * const taken = await preload(ann.query.taken, 'A');
+ * ```
  */
 export async function preload<Args extends unknown[], Value>(
   query: (...input: Args) => Observable<Value>,

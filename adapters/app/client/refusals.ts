@@ -6,15 +6,25 @@ import { queryOf, targetOf } from './api.js';
 const known = new WeakMap<object, unknown>();
 
 /**
- * Returns a function like the query, whose Observable emits a `Refused` instead of failing with it.
- * The value follows when the data allows it. Other errors still end it. Throws a TypeError.
+ * Wraps a query of `connect` or of `node.as(user)`, so that its Observable emits a `Refused`
+ * instead of failing with it. The value follows when the user gets the right. An error whose code
+ * begins with `rxraft/` still ends the Observable. Throws a TypeError for another function.
  *
  *     the right       ----+-----x---+     +: granted, x: revoked
  *     query           #
  *     withRefusals    R---a--b--R---b
  *
- *     withRefusals(api.query.cards)(board).subscribe((cards) =>
- *       cards instanceof Refused ? showLock(cards.code) : render(cards));
+ * @example
+ * ```ts
+ * import type { Observable } from 'rxjs';
+ * import { Refused, withRefusals } from 'rxraft/app/client';
+ *
+ * declare const api: { query: { cards(board: string): Observable<string[]> } }; // from connect
+ *
+ * withRefusals(api.query.cards)('launch').subscribe((cards) =>
+ *   console.log(cards instanceof Refused ? 'No access' : cards),
+ * );
+ * ```
  */
 export function withRefusals<Args extends unknown[], Value>(
   query: (...input: Args) => Observable<Value>,

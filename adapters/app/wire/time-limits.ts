@@ -1,6 +1,7 @@
 /**
  * The time limits of an app's node, with their reasons. Many follow from two facts: followers
- * elect another leader after about 400 ms of silence, and a page leaves its node after 4 to 6 s.
+ * elect another leader after about 400 ms of silence, and a page first leaves a silent node after
+ * 4 to 6 s.
  */
 const second = 1000;
 const minute = 60 * second;

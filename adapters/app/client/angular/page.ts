@@ -15,11 +15,26 @@ import { bridged } from './zone.js';
 const noValue = 'the client is closed, or it runs on a server without provideServerClient';
 
 /**
- * Provides the client that `open` returns, and closes it with its injector. `open` may call
- * `inject`. Until the application is stable, queries begin with what the server has rendered.
+ * Provides the client that `open` returns, and closes the client when its injector is destroyed.
+ * `open` runs at the first `inject(token)`. It may call `inject` itself, for example to get a
+ * service that renews a login token. In a test, it can return `cluster.connect(user)` of an
+ * `AppCluster`.
  *
- *     const SEATS = new InjectionToken<AppClient<typeof seats>>('seats');
- *     bootstrapApplication(App, { providers: [provideClient(SEATS, () => connect('/live'))] });
+ * The client's timers run outside of Angular's zone, so the application becomes stable even while
+ * it is offline. Until then, queries begin with the values that the server has rendered.
+ *
+ * @example
+ * ```ts
+ * import { InjectionToken } from '@angular/core';
+ * import { provideClient } from 'rxraft/angular';
+ * import type { App } from 'rxraft/app';
+ * import { connect, type AppClient } from 'rxraft/app/client';
+ *
+ * declare const seats: App; // in your page: import type { seats } from './seats';
+ *
+ * export const SEATS = new InjectionToken<AppClient<typeof seats>>('seats');
+ * export const appConfig = { providers: [provideClient(SEATS, () => connect('/live'))] };
+ * ```
  */
 export function provideClient<A extends App>(
   token: InjectionToken<AppClient<A>>,

@@ -11,9 +11,21 @@ export interface CommandState<Args extends unknown[], Result> {
 }
 
 /**
- * A command with its progress, which also shows within an action or a transition.
+ * Returns a function that runs the command, with its progress and its last error. The progress and
+ * optimistic updates also show within a form action, `useActionState` and `startTransition`, so you
+ * don't need `useOptimistic`. An action that awaits `run` must catch its failure.
  *
- *     const { run, isPending, error } = useCommand(api.command.hold);
+ * @example
+ * ```tsx
+ * import { useCommand } from 'rxraft/react';
+ *
+ * declare const api: { command: { hold(id: string): Promise<void> } }; // from connect
+ *
+ * export function Hold({ id }: { id: string }) {
+ *   const { run, isPending, error } = useCommand(api.command.hold);
+ *   return <button disabled={isPending} onClick={() => run(id)}>{error?.message ?? id}</button>;
+ * }
+ * ```
  */
 export function useCommand<Args extends unknown[], Result>(
   command: (...input: Args) => Promise<Result>,

@@ -2,7 +2,8 @@ import { useEffect, useRef } from 'react';
 import type { QueryState } from './subscription.js';
 
 /**
- * Keeps the last value while a new input loads. An error or `skip` clears it.
+ * Keeps the last value while a new input loads. An error or `skip` clears the kept value, but a
+ * new client does not. If the user can change without a page load, give the component a `key`.
  *
  *     const { value: hits, isLoading } = useLastValue(useQuery(api.query.search, text));
  */

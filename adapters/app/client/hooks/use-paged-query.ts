@@ -39,6 +39,7 @@ interface Progress {
 
 /**
  * Subscribes to `paged(query, input, { size })`. Another input or size begins at the first page.
+ * After a `Refused`, the hook stays subscribed, and has the items when the user gets the right.
  *
  *     const { value: comments = [], more } = usePagedQuery(api.query.comments, card, { size: 20 });
  */

@@ -3,10 +3,29 @@ import type { QueryState, Skippable } from './subscription.js';
 import { keyOf, openQuery, useSubscription } from './subscription.js';
 
 /**
- * Subscribes while the component is mounted, and again when the input is another one as JSON.
- * Queries that change together are rendered together. Pass the query itself, not a new function.
+ * Subscribes to a query while the component is mounted, and subscribes again when the JSON of the
+ * input changes. Queries that change together are rendered together. After a `Refused`, the hook
+ * stays subscribed, and has the value when the user gets the right.
  *
- *     const { value: seats = [] } = useQuery(api.query.row, 'A');
+ * An input that changes at each render, such as `Date.now()`, never loads. After 15 tries, the hook
+ * has an `error` that says so, and warns in the console.
+ *
+ * In place of a query, you can pass any function that returns an Observable, if it stays the same
+ * function between renders. To outlast a refusal, such a function must call
+ * `withRefusals(api.query.name)(input)`, and pass on each `Refused` that this emits.
+ *
+ * @example
+ * ```tsx
+ * import type { Observable } from 'rxjs';
+ * import { useQuery } from 'rxraft/react';
+ *
+ * declare const api: { query: { taken(row: string): Observable<string[]> } }; // from connect
+ *
+ * export function Taken({ row }: { row: string }) {
+ *   const { value, error } = useQuery(api.query.taken, row);
+ *   return <p>{value?.join() ?? error?.message ?? 'Loading'}</p>;
+ * }
+ * ```
  */
 export function useQuery<Args extends unknown[], Value>(
   query: (...input: Args) => Observable<Value>,

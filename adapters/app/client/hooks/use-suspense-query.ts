@@ -28,8 +28,12 @@ const firstErrorMs = 50;
 const sharedQueries = new WeakMap<AnyQuery, Map<string, SharedQuery<unknown>>>();
 
 /**
- * Returns the value of a query. Suspends until the first one, and throws an error to the boundary.
- * `useRecovery` resets that when a refusal ends. On a server, React renders the fallback.
+ * Returns the value of a query, and suspends until the first value arrives. It throws errors and
+ * refusals to the nearest error boundary, which `useRecovery` resets when a refusal ends. It takes
+ * no `skip`. On a server, React renders only the fallback.
+ *
+ * A suspended component has no state yet. So compute an input such as the current time above the
+ * `<Suspense>`, or the component never stops loading.
  *
  *     const seats = useSuspenseQuery(api.query.row, 'A');
  */
