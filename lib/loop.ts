@@ -71,19 +71,32 @@ export const adapterOf = {
  * first input of the clock, or the first write or message. So they also reach the second subscriber
  * of a shared loop.
  *
- *     defer(() => {
- *       const { recovered, storage } = memoryStore(disk);
- *       const { adapter } = stateMachine({ reducer, initialState });
- *       const core = pipe(takeUntil(stop$), raft({ id, initialVoters, ...recovered }));
- *       return loop(core, { clock: clock(), storage, network, stateMachine: adapter });
- *     })
- *
- * A store serves one subscription, so `retry` belongs after such a `defer`. If a loop has failed
- * and can't start again, the new error gets the first one as its `cause`. A TypeError names an
- * adapter that is not an operator.
+ * A store and a state machine serve one subscription, so make them in `defer` or `usingStore`, and
+ * put `retry` after that. If a loop has failed and can't start again, the new error gets the first
+ * one as its `cause`. A TypeError names an adapter that is not an operator.
  *
  * If a subscriber's own `next` throws, the loop goes on, but RxJS throws the error in a timer. That
  * ends a Node process unless `config.onUnhandledError` of RxJS is set.
+ *
+ * @example
+ * ```ts
+ * import { defer } from 'rxjs';
+ * import { loop, raft, selectRole } from 'rxraft';
+ * import { clock } from 'rxraft/clock';
+ * import { memoryNetwork } from 'rxraft/network/memory';
+ * import { stateMachine } from 'rxraft/state-machine';
+ * import { memoryStore } from 'rxraft/storage/memory';
+ *
+ * const reducer = (sum: number, by: number) => ({ state: sum + by, result: sum + by });
+ * const action$ = defer(() => {
+ *   const { recovered, storage } = memoryStore<readonly number[], number>();
+ *   const network = memoryNetwork<readonly number[], number>().node('a');
+ *   const { adapter } = stateMachine({ reducer, initialState: 0 });
+ *   const core = raft({ id: 'a', initialVoters: ['a'], ...recovered });
+ *   return loop(core, { clock: clock(), storage, network, stateMachine: adapter });
+ * });
+ * action$.pipe(selectRole()).subscribe(console.log); // the only voter becomes the leader
+ * ```
  */
 export function loop<C, S>(
   core: OperatorFunction<Input<C, S>, Action<C, S>>,

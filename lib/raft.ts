@@ -31,6 +31,20 @@ import { Node } from './node.js';
  * `config` is invalid.
  *
  * `create` makes the node. To record it, pass `create` of a `Recorder` (`rxraft/trace`).
+ *
+ * @example
+ * ```ts
+ * import { of } from 'rxjs';
+ * import { raft, selectRole, type Input } from 'rxraft';
+ *
+ * // The timer of node a fires, and b agrees to an election.
+ * const input$ = of<Input[]>(
+ *   { type: 'timedOut' },
+ *   { type: 'received', message: { type: 'preVoteReply', from: 'b', term: 0, round: 1 } },
+ * );
+ * const node = raft({ id: 'a', initialVoters: ['a', 'b', 'c'] });
+ * input$.pipe(node, selectRole()).subscribe(console.log); // follower, candidate
+ * ```
  */
 export function raft<C = unknown, S = unknown>(
   config: RaftConfig<C, S>,

@@ -22,7 +22,8 @@ import type { LogIndex, NodeId } from './position.js';
 /**
  * Like `share()`, but a late subscriber first gets the latest `roleChanged`, `configChanged` and
  * `committed`. So its selectors start with the current role, leader and commit index. The node runs
- * until its last subscriber leaves.
+ * until its last subscriber leaves. A late subscriber gets no earlier entries: for the state, use
+ * `state$` of the state machine.
  *
  *     const action$ = loop(core, adapters).pipe(shareNode());
  *
@@ -104,6 +105,10 @@ export function selectCommitIndex(): OperatorFunction<Action, LogIndex> {
 /**
  * Emits the committed entries one by one, in the order of the log: commands, configurations and
  * no-op entries. After a `restore` it continues after the snapshot.
+ *
+ * After a restart, the state machine has the stored log at once. This selector emits the stored
+ * entries a moment later, when the clock first fires or the node first writes or sends. So every
+ * selector that you subscribe at the start gets them.
  */
 export function selectCommitted<C>(): OperatorFunction<Action<C>, PositionedEntry<C>> {
   return pipe(

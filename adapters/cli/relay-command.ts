@@ -35,6 +35,14 @@ interface RelayFlags {
 
 const limitsHelp = Object.entries(defaultLimits).map(([name, value]) => `  ${name}=${value}`);
 
+const help = `
+The path of a URL names the room, as in ws://${defaultListen}/game-7.
+The relay prints each refusal with its cause. For each cause it prints at most
+five different lines a minute, and counts the others.
+
+The limits and their defaults:
+${limitsHelp.join('\n')}`;
+
 export function addRelayCommand(program: Command): void {
   program
     .command('relay')
@@ -42,7 +50,7 @@ export function addRelayCommand(program: Command): void {
     .option('--listen <host:port>', 'address for the pages', defaultListen)
     .option('--origin <origin,…>', 'web pages that may connect (on loopback: also all local ones)')
     .option('--limit <name=number,…>', 'change limits')
-    .addHelpText('after', `\nThe limits and their defaults:\n${limitsHelp.join('\n')}`)
+    .addHelpText('after', help)
     .action(async (flags: RelayFlags) => {
       const { relay } = await import('../relay/relay.js');
       const signal$ = merge(...['SIGINT', 'SIGTERM'].map((name) => fromEvent(process, name)));

@@ -47,6 +47,19 @@ export interface ClockOptions {
  * Each `setElectionTimeout` replaces the one before. The clock waits two turns of the event loop
  * before it emits, so that a queued heartbeat can still reset the timer. Completes when its actions
  * complete. Throws a ConfigError for invalid durations.
+ *
+ * @example
+ * ```ts
+ * import { loop, raft, type Adapters } from 'rxraft';
+ * import { clock } from 'rxraft/clock';
+ *
+ * declare const core: ReturnType<typeof raft>;
+ * declare const others: Omit<Adapters, 'clock'>;
+ *
+ * // For a slow network: an election begins after 1 to 2 seconds without a leader.
+ * const slow = clock({ electionTimeoutMs: { minimum: 1000, jitter: 1000 }, heartbeatMs: 200 });
+ * loop(core, { ...others, clock: slow }).subscribe();
+ * ```
  */
 export function clock(options: ClockOptions = {}): OperatorFunction<ClockAction, ClockInput> {
   const settings = settingsOf(options);

@@ -39,6 +39,15 @@ const noEntries = new Uint8Array(0);
  * node's log: the consensus core does.
  *
  * `allocate` returns the array for an encoded message. `encode` overwrites all of its bytes.
+ *
+ * @example
+ * ```ts
+ * import { messageCodec, valueCodec } from 'rxraft/codec';
+ *
+ * const codec = messageCodec(valueCodec<readonly number[]>());
+ * const bytes = codec.encode({ type: 'timeoutNow', from: 'a', term: 3 });
+ * console.log(codec.decode(bytes).term); // 3
+ * ```
  */
 export function messageCodec<C>(
   commands: Codec<C>,

@@ -30,6 +30,15 @@ export type LabSteps = Readonly<Record<number, Operation | readonly Operation[]>
 /**
  * Runs the cluster. Throws a RangeError that names an invalid part. With a reducer, the results of
  * reads are the state of their key as JSON.
+ *
+ * @example
+ * ```ts
+ * import { kill, lab, write } from 'rxraft/testing';
+ *
+ * const steps = { 300: write('n1', 'x', 5), 400: kill('n1') };
+ * const run = lab({ seed: 1, nodes: 3, until: 900 }, steps);
+ * console.log(run.confirmed); // ['x = 5']
+ * ```
  */
 export function lab<State, Command>(
   options: LabOptions & Partial<LabReducer<State, Command>>,

@@ -57,6 +57,23 @@ export interface MemoryNetwork<C = unknown, S = unknown> {
  *     actions of A     -m-----i----|      m: sendMessage to B, i: installSnapshot to B
  *     inputs of A      -------s----|      s: snapshotSent
  *     inputs of B      -r-----p-------    r: received, p: snapshotReceived
+ *
+ * @example
+ * ```ts
+ * import { loop, raft, type Adapters } from 'rxraft';
+ * import { latency, memoryNetwork } from 'rxraft/network/memory';
+ * import { memoryStore } from 'rxraft/storage/memory';
+ *
+ * declare function others(): Pick<Adapters, 'clock' | 'stateMachine'>;
+ *
+ * const network = memoryNetwork({ link: () => latency({ minimumMs: 5 }) });
+ * const initialVoters = ['a', 'b', 'c'];
+ * for (const id of initialVoters) {
+ *   const { recovered, storage } = memoryStore();
+ *   const core = raft({ id, initialVoters, ...recovered });
+ *   loop(core, { ...others(), storage, network: network.node(id) }).subscribe();
+ * }
+ * ```
  */
 export function memoryNetwork<C = unknown, S = unknown>(
   options: MemoryNetworkOptions<C, S> = {},

@@ -16,8 +16,9 @@ export interface RelayOptions {
   /** Your HTTP or HTTPS server, instead of `listen`. It stays open when the relay ends. */
   readonly server?: Server;
   /**
-   * The relay takes only the WebSockets of this path and of the paths below it, such as `/relay`.
-   * Default: all paths. A `server` with WebSocket endpoints of other libraries needs this option.
+   * The relay takes only the WebSockets of this path and of the paths below it, such as `/relay`,
+   * and reports nothing about other paths. Default: all paths. A `server` with WebSocket endpoints
+   * of other libraries needs this option.
    */
   readonly path?: string;
   /**
@@ -26,8 +27,14 @@ export interface RelayOptions {
    */
   readonly origins?: readonly string[];
   /**
-   * Refuses a connection, or names its room. An error refuses it too, and goes only to the event.
-   * Default: each client enters the room of its URL path.
+   * Gets the HTTP request of each new connection, and decides which room the client enters. It may
+   * be async. Default: each client enters the room of its URL path.
+   *
+   * - A text that is not empty: the client enters the room of that name.
+   * - `true`: the client enters the room of its URL path, without the query.
+   * - Any other result: the client is refused.
+   * - If it throws or rejects, the client is refused. The error goes to the field `error` of the
+   *   event `refused`, and not to the client.
    */
   readonly admit?: (request: IncomingMessage) => Admission | PromiseLike<Admission>;
   readonly limits?: Partial<RelayLimits>;

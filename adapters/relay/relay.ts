@@ -24,17 +24,23 @@ export type { Admission, RelayLimits, RelayOptions } from './options.js';
 
 /**
  * Each subscription is one relay. It passes each frame on to the other clients of the sender's
- * room, in order, and stores nothing. It also answers the ping of a channel itself. It
- * never completes, and unsubscribing closes all connections. It errors with a ListenError if it
- * can't listen, and with a ConfigError if the paths on `server` collide. Throws a ConfigError for
- * an invalid option.
- *
- *     relay({ listen: '127.0.0.1:8081', origins: ['https://game.example'] }).subscribe((event) => {
- *       if (event.type === 'refused') console.warn(event.text);
- *     });
+ * room, in order, and stores nothing. It also answers the ping of a channel itself. It emits the
+ * events `listening`, `connected`, `refused`, `paused` and `closed`, and never completes.
+ * Unsubscribing closes all connections, and leaves your `server` open. It errors with a ListenError
+ * if it can't listen, and with a ConfigError if the paths on `server` collide. Throws a ConfigError
+ * for an invalid option.
  *
  *     clients   ---a--b---x--a'--      x: a page of another origin; a': a leaves
  *     relay     -l-c--c---r--d---      listening, connected, refused, closed
+ *
+ * @example
+ * ```ts
+ * import { relay } from 'rxraft/relay';
+ *
+ * relay({ listen: '127.0.0.1:8081', origins: ['https://game.example'] }).subscribe((event) => {
+ *   if (event.type === 'refused') console.warn(event.text);
+ * });
+ * ```
  */
 export function relay(options: RelayOptions = {}): Observable<RelayEvent> {
   checkOptions(options);

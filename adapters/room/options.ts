@@ -28,20 +28,29 @@ export interface RoomOptions<State, Command, Result, About = undefined> extends 
   readonly mayVote?: boolean | undefined;
   /** What the others see of this member in `members$`: plain data of at most 1 KiB. */
   readonly about?: About;
-  /** The name of this member's IndexedDB database. Default: `room ` and the name of the room. */
+  /**
+   * The name of this member's IndexedDB database. Default: `room ` and the name of the room. A room
+   * never deletes its database. To remove the data after `leave()`, call
+   * `indexedDB.deleteDatabase('room game-7')`.
+   */
   readonly database?: string | undefined;
   /**
    * Replaces IndexedDB. The room closes the store at its end. A store serves one subscription, so
    * `retry` needs a function that opens the same data again: `() => memoryStore(disk)`.
    */
   readonly store?: RoomStore | Promise<RoomStore> | (() => RoomStore | Promise<RoomStore>);
-  /** How long a request or `leave` waits for a leader, in milliseconds. Default 10,000. */
+  /**
+   * How long `dispatch`, `read`, `leave` and `rejoin` wait for a leader, in milliseconds. Default
+   * 10,000.
+   */
   readonly timeoutMs?: number;
   /** When to take a snapshot. Default: after 1,000 entries, or 256 KiB of commands. */
   readonly snapshotEvery?: SnapshotPolicy;
   /**
    * Default: a heartbeat each 200 ms, or each 800 ms while the room is idle, and an election after
-   * 1.5 to 2.5 seconds of silence.
+   * 1.5 to 2.5 seconds of silence. That time is random. For a test whose failover has the same
+   * frames in each run, give each member a clock with another constant, such as `clock({ random: ()
+   * => 0.2 })` of `rxraft/clock`.
    */
   readonly clock?: Adapters['clock'];
   /** Default: the event loop, or virtual time in a marble diagram. */
@@ -105,14 +114,16 @@ export interface Room<State, Command, Result, About = undefined> extends Pick<
   /** The id of this member. It lasts as long as the store, or until the member rejoins. */
   readonly id: NodeId;
   /**
-   * The state now, and after each batch of commands. It begins with the stored state, or after the
-   * join.
+   * The current state, and then the state after each batch of commands. If several commands arrive
+   * together, it skips the states between them: `applied$` has each one. A returning member begins
+   * with its stored state, and a newcomer gets its first state when it has joined.
    */
   readonly state$: Observable<State>;
   /**
    * Each command that this member applies from now on, in order. A command that throws has no
    * effect, and is left out. If the member gets a snapshot instead of commands, as after a long
-   * absence or `rejoin`, one value with `isSnapshot` stands for them.
+   * absence or `rejoin`, one value with `isSnapshot` stands for them. A command that was applied in
+   * the last milliseconds before a reload may be emitted again after the reload.
    *
    *     game.applied$.subscribe((each) => (each.isSnapshot ? draw(each.state) : animate(each)));
    */

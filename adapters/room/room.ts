@@ -34,13 +34,27 @@ export type { Applied, Member, Room, RoomOptions, RoomStatus, RoomStore } from '
  * channel, and is a crash for the others. Throws a ConfigError for an invalid name, channel,
  * `mayVote` or `about`.
  *
- *     const channels = webSocketChannel('wss://example.com/relay');
- *     const room$ = room({ name: 'game-7', channels, reducer, initialState: 0, create: isHost });
- *     room$.pipe(switchMap(({ state$ }) => state$)).subscribe(render);
- *
  *     leave()          -----------l---
  *     room             -r------------|      r: the store is open
  *     r.state$         ----s--s'-----|      s: the member has joined
+ *
+ * @example
+ * ```ts
+ * import { switchMap } from 'rxjs';
+ * import { webSocketChannel } from 'rxraft/network/channel';
+ * import { room } from 'rxraft/room';
+ *
+ * declare const isHost: boolean;
+ *
+ * const room$ = room({
+ *   name: 'game-7',
+ *   channels: webSocketChannel('ws://127.0.0.1:8081/game-7'),
+ *   reducer: (sum: number, by: number) => ({ state: sum + by, result: sum + by }),
+ *   initialState: 0,
+ *   create: isHost,
+ * });
+ * room$.pipe(switchMap(({ state$ }) => state$)).subscribe(console.log);
+ * ```
  */
 export function room<
   State,

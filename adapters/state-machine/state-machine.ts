@@ -107,17 +107,33 @@ export interface StateMachine<State, Command, Result, Batch = readonly Command[]
  * Entries without commands only advance `appliedIndex`. The state is in memory: after a restart it
  * is rebuilt from the latest snapshot and the log after it.
  *
- *     const counter = stateMachine({
- *       reducer: (sum: number, add: number) => ({ state: sum + add, result: sum + add }),
- *       initialState: 0,
- *       scheduler: turnScheduler,
- *     });
- *     const core = raft({ id, initialVoters, ...recovered });
- *     loop(core, { clock, storage, network, stateMachine: counter.adapter }).subscribe();
- *     await counter.dispatch(1);
- *
  * When its actions complete, it settles all pending requests, completes `state$`, and completes.
  * Throws a ConfigError for invalid options.
+ *
+ * @example
+ * ```ts
+ * import { filter, firstValueFrom, switchMap } from 'rxjs';
+ * import { loop, raft, selectRole } from 'rxraft';
+ * import { clock } from 'rxraft/clock';
+ * import { memoryNetwork } from 'rxraft/network/memory';
+ * import { stateMachine } from 'rxraft/state-machine';
+ * import { memoryStore } from 'rxraft/storage/memory';
+ *
+ * const counter = stateMachine({
+ *   reducer: (sum: number, by: number) => ({ state: sum + by, result: sum + by }),
+ *   initialState: 40,
+ * });
+ * const { recovered, storage } = memoryStore<readonly number[], number>();
+ * const network = memoryNetwork<readonly number[], number>().node('a');
+ * const core = raft({ id: 'a', initialVoters: ['a'], ...recovered });
+ * const adapters = { clock: clock(), storage, network, stateMachine: counter.adapter };
+ * const sum$ = loop(core, adapters).pipe(
+ *   selectRole(),
+ *   filter((role) => role === 'leader'), // only the leader takes commands
+ *   switchMap(() => counter.dispatch(2)),
+ * );
+ * console.log(await firstValueFrom(sum$)); // 42
+ * ```
  */
 export function stateMachine<
   State,

@@ -26,6 +26,17 @@ import { StoreError } from './store.js';
  * `write` must be atomic. If it fails, the stream errors, and the collected actions are never
  * written. When `action$` completes, the remaining actions are written first. Unsubscribing also
  * unsubscribes from the write in flight, and writes nothing more.
+ *
+ * @example
+ * ```ts
+ * import type { Adapters, StorageAction } from 'rxraft';
+ * import { groupCommit } from 'rxraft/storage';
+ *
+ * // Your database: it writes the actions in one transaction, and resolves when that is durable.
+ * declare function writeAtomically(batch: readonly StorageAction[]): Promise<void>;
+ *
+ * export const storage: Adapters['storage'] = groupCommit(writeAtomically);
+ * ```
  */
 export function groupCommit<A extends { readonly sequence: number }>(
   write: (batch: readonly A[]) => ObservableInput<unknown>,

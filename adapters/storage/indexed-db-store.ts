@@ -1,7 +1,7 @@
 /**
  * Storage in a browser: each batch of actions is one IndexedDB transaction with strict durability.
- * A Web Lock ensures that only one page or worker has a database open. docs/guides/browsers.md lists what
- * browsers guarantee.
+ * A Web Lock ensures that only one page or worker has a database open.
+ * docs/guides/browsers.md lists what browsers guarantee.
  */
 import { validateNodeId } from '../../lib/cluster-config.js';
 import { ConfigError } from '../../lib/config.js';
@@ -52,6 +52,25 @@ const recordsPerRead = 128;
  * Opens a database and durably increments its generation. Rejects with a StoreError if it can't be
  * opened or is not complete (see `StoreFault`), and leaves the data unchanged. Rejects with a
  * ConfigError without Web Locks, which browsers only have on https and localhost.
+ *
+ * @example
+ * ```ts
+ * import { loop, raft, type Adapters } from 'rxraft';
+ * import { valueCodec } from 'rxraft/codec';
+ * import { indexedDbStore } from 'rxraft/storage/indexed-db';
+ *
+ * declare const others: Omit<Adapters<readonly number[], number>, 'storage'>;
+ *
+ * const { recovered, storage } = await indexedDbStore({
+ *   database: 'counter a',
+ *   cluster: 'counter',
+ *   node: 'a',
+ *   commands: valueCodec<readonly number[]>(),
+ *   snapshots: valueCodec<number>(),
+ * });
+ * const core = raft({ id: 'a', initialVoters: ['a', 'b', 'c'], ...recovered });
+ * loop(core, { ...others, storage }).subscribe();
+ * ```
  */
 export function indexedDbStore<C, S>(options: IndexedDbStoreOptions<C, S>): Promise<Store<C, S>> {
   const opening = open(options);

@@ -128,7 +128,23 @@ export interface MemoryStoreOptions {
   readonly survivors?: (unacknowledged: number) => number;
 }
 
-/** Throws a StoreError 'locked' while another store writes to the disk. */
+/**
+ * Opens a store in memory, for tests. To restart a node with its data, open the same `disk` again.
+ * Throws a StoreError 'locked' while another store writes to the disk.
+ *
+ * @example
+ * ```ts
+ * import { loop, raft, type Adapters } from 'rxraft';
+ * import { MemoryDisk, memoryStore } from 'rxraft/storage/memory';
+ *
+ * declare const others: Omit<Adapters, 'storage'>;
+ *
+ * const disk = new MemoryDisk();
+ * const { recovered, storage } = memoryStore(disk);
+ * const core = raft({ id: 'a', initialVoters: ['a', 'b', 'c'], ...recovered });
+ * loop(core, { ...others, storage }).subscribe();
+ * ```
+ */
 export function memoryStore<C, S>(
   disk: MemoryDisk<C, S> = new MemoryDisk(),
   options: MemoryStoreOptions = {},

@@ -22,10 +22,21 @@ const overdue = new Set<Promise<unknown>>();
  * another tab, that opening holds up the next for a second only. Until it is closed, a StoreError
  * 'locked' leads to another try.
  *
- *     const node$ = usingStore(
- *       () => indexedDbStore(options),
- *       ({ recovered, storage }) => loop(raft({ id, ...recovered }), { ...adapters(), storage }),
- *     );
+ * @example
+ * ```ts
+ * import { retry } from 'rxjs';
+ * import { loop, raft, type Adapters } from 'rxraft';
+ * import { usingStore, type Store } from 'rxraft/storage';
+ *
+ * declare function open(): Promise<Store<unknown, unknown>>;
+ * declare function adapters(): Omit<Adapters, 'storage'>;
+ *
+ * const action$ = usingStore(open, ({ recovered, storage }) => {
+ *   const core = raft({ id: 'a', initialVoters: ['a', 'b', 'c'], ...recovered });
+ *   return loop(core, { ...adapters(), storage });
+ * });
+ * action$.pipe(retry({ delay: 1000 })).subscribe();
+ * ```
  */
 export function usingStore<Opened extends { close(): Promise<void> }, T>(
   open: () => Promise<Opened>,

@@ -13,15 +13,41 @@ interface Frame {
 }
 
 /**
- * Returns a function that runs the test in virtual time. The test must be synchronous.
- *
- *     it('waits', diagram(({ cold, expectObservable }) => {
- *       expectObservable(cold('a|').pipe(delay(1))).toBe('--a|');
- *     }));
+ * Returns a function that runs the test in virtual time. The test must be synchronous. If a stream
+ * is not as expected, the error shows both diagrams:
  *
  *     the stream differs from its diagram
  *     expected  --a|
  *     actual    -a|
+ *
+ * Rules of a diagram, which also hold in `marbles` of rxjs-marbles and in `TestScheduler.run`:
+ *
+ * - `clock()`, `turnScheduler`, the channels and `customReplica` use virtual time without any
+ *   option. Start a `customReplica` within the diagram, because it keeps the kind of time in which
+ *   it was started. Real sockets and disks don't answer, and their clients keep real time.
+ * - No promise settles. If a task, the work of a recipe, or the option `store` or `startRules`
+ *   gives a promise, a warning names it, and so does the error of a failed `diagram`. Promises
+ *   within your own streams get no warning.
+ * - Nodes run for 75 virtual seconds after the last event of the test. A stream that goes on
+ *   longer, such as an `interval`, fails with a RangeError: end its subscription with `!`. Timers
+ *   that still repeat after four virtual hours fail in the same way.
+ * - A virtual hour takes several real seconds, so raise the timeout of your runner for one.
+ * - rxraft recognises a diagram by the difference between `Date.now()` and the time of RxJS. If
+ *   your test fakes `Date` with a time near 0, pass `scheduler: asyncScheduler`.
+ *
+ * `diagram` takes two errors as equal if they have the same name and message, and the same `code`
+ * and `data` where both have one. It compares Maps and Sets in their order.
+ *
+ * @example
+ * ```ts
+ * import { delay } from 'rxjs';
+ * import { diagram } from 'rxraft/testing';
+ * import { it } from 'vitest';
+ *
+ * it('waits', diagram(({ cold, expectObservable }) => {
+ *   expectObservable(cold('a|').pipe(delay(1))).toBe('-(a|)');
+ * }));
+ * ```
  */
 export function diagram(test: (helpers: RunHelpers) => void): () => void {
   return () => new TestScheduler(compareDiagrams).run(test);

@@ -18,14 +18,34 @@ export interface ReplicaClusterOptions<State, Command, Result>
  * Starts replicas that share a network in memory. Commands, messages and snapshots are encoded as
  * on a real network.
  *
- *     it('has a leader', diagram(({ expectObservable }) => {
- *       const { node } = new ReplicaCluster({ reducer, initialState: 0 });
- *       expectObservable(node('a').isLeader$).toBe('f 399ms t', { f: false, t: true });
- *     }));
- *
  * In a diagram no promise settles, so an async function has no result; with fake timers it has one:
  * see `record`. The nodes run until 1,000 heartbeats after the last marble or long timer of the
  * test. A diagram that goes on after that fails.
+ *
+ * Some work of a node needs promises, and so does not happen in a diagram: snapshots, the
+ * comparison of the nodes' states, the expiry of request ids, and changes of the members. (The
+ * members of a room do change in a diagram.) An error that ends a running node, such as
+ * `ReducerVersionError`, also arrives only outside of a diagram.
+ *
+ * Outside of a diagram, `await` works, and you call `stop()` of the cluster at the end. The cluster
+ * follows fake timers if you turn them on before it starts.
+ *
+ * A new version of the reducer becomes active as it does in real time. To test a deploy, `stop()`
+ * each node, and `start` it with the new options. A stopped node of this cluster still reports its
+ * version, so use `cut$` for a member that does not answer.
+ *
+ * @example
+ * ```ts
+ * import { diagram, ReplicaCluster } from 'rxraft/testing';
+ * import { it } from 'vitest';
+ *
+ * const reducer = (sum: number, by: number) => ({ state: sum + by, result: sum + by });
+ *
+ * it('has a leader', diagram(({ expectObservable }) => {
+ *   const { node } = new ReplicaCluster({ reducer, initialState: 0 });
+ *   expectObservable(node('a').isLeader$, '^ 1s !').toBe('f 399ms t', { f: false, t: true });
+ * }));
+ * ```
  */
 export class ReplicaCluster<
   State,

@@ -56,6 +56,22 @@ export interface TraceFile {
  * Each line is written synchronously, so a killed process loses no line. Lines are not synced, so a
  * power failure may lose the last ones. A slow disk delays the node: use another disk than that of
  * the log if this matters.
+ *
+ * @example
+ * ```ts
+ * import { finalize } from 'rxjs';
+ * import { loop, raft, type Adapters, type Recovered } from 'rxraft';
+ * import { traced } from 'rxraft/trace';
+ * import { traceFile } from 'rxraft/trace/file';
+ *
+ * declare const recovered: Recovered<unknown, unknown>;
+ * declare const adapters: Adapters;
+ *
+ * const file = traceFile({ path: 'a.ndjson' });
+ * const config = { id: 'a', initialVoters: ['a', 'b', 'c'], ...recovered };
+ * const core = traced(raft(config), { ...config, write: file.write });
+ * loop(core, adapters).pipe(finalize(file.close)).subscribe();
+ * ```
  */
 export function traceFile(options: TraceFileOptions): TraceFile {
   const { path, limitBytes = 256 << 20, onEnded = () => undefined } = options;

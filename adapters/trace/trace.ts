@@ -100,12 +100,21 @@ export interface TraceOptions<C = unknown, S = unknown> extends Partial<Recovere
  * Wraps the core with a trace: the same actions for the same inputs, in the same order and at the
  * same time. `options` must contain the configuration of the core; null returns the core itself.
  *
- *     const config = { id, initialVoters, ...store.recovered };
- *     loop(traced(raft(config), { ...config, write }), adapters)
- *
  *     input$              -p----------r---
  *     action$             -(wm)-------(am)-
  *     lines               s(pwm)------(ram)    s: start, written on subscription
+ *
+ * @example
+ * ```ts
+ * import { loop, raft, type Adapters, type Recovered } from 'rxraft';
+ * import { traced } from 'rxraft/trace';
+ *
+ * declare const recovered: Recovered<unknown, unknown>;
+ * declare const adapters: Adapters;
+ *
+ * const config = { id: 'a', initialVoters: ['a', 'b', 'c'], ...recovered };
+ * loop(traced(raft(config), { ...config, write: console.log }), adapters).subscribe();
+ * ```
  */
 export function traced<C, S>(
   core: OperatorFunction<Input<C, S>, Action<C, S>>,

@@ -1,4 +1,7 @@
-/** Runs docs/guides/operator.md. `cluster/guide.test.ts` compiles it, and runs its last program. */
+/**
+ * Runs the guide and the reference of the operator. `cluster/guide.test.ts` runs the last program
+ * of the guide.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -18,9 +21,20 @@ import { selectRole } from '../../lib/index.js';
 import { Snippets } from '../snippets.js';
 
 const page = new Snippets('docs/guides/operator.md', 'operator');
-const [compose = '', diagram = '', bare = '', store = '', network = ''] = page.programs;
+const reference = new Snippets('docs/reference/operator.md', 'operator');
+const [first = '', compose = '', store = '', network = ''] = page.programs;
+const [bare = '', diagram = ''] = reference.programs;
 
 afterAll(() => page.remove());
+
+it('the programs of the reference compile', () => {
+  expect(reference.programs).toHaveLength(2);
+  expect(reference.compileErrors()).toEqual([]);
+});
+
+it('the leader of three nodes adds to the sum', async () => {
+  expect(await page.start<{ sum: number }>(first, 'first')).toMatchObject({ sum: 42 });
+});
 
 it('replicates a command without streams', async () => {
   const { applied } = await page.start<{ applied: string[] }>(bare, 'bare');

@@ -129,6 +129,7 @@ describe('docs/guides/relay.md', () => {
   });
 
   it.each(Object.entries({ ...defaultLimits }))('has the default of %s', (name, value) => {
-    expect(page.text).toMatch(new RegExp(`\`${name}\`.* ${value.toLocaleString('en-US')}[ .]`));
+    const { text } = new Snippets('docs/reference/rooms.md', 'relay-guide');
+    expect(text).toMatch(new RegExp(`\`${name}\`.* ${value.toLocaleString('en-US')}[ .]`));
   });
 });

@@ -48,6 +48,21 @@ export interface ChannelNetwork<C, S> extends OperatorFunction<
  *
  *     actions          -m-----i------|      m: sendMessage, i: installSnapshot
  *     inputs           ---r-------s--|      r: received, s: snapshotSent
+ *
+ * @example
+ * ```ts
+ * import { valueCodec } from 'rxraft/codec';
+ * import { channelNetwork, webSocketChannel } from 'rxraft/network/channel';
+ *
+ * // Pass it to `loop`. `npx rxraft relay` runs the relay at this address.
+ * export const network = channelNetwork({
+ *   cluster: 'counter',
+ *   id: 'a',
+ *   channels: webSocketChannel('ws://127.0.0.1:8081/counter'),
+ *   commands: valueCodec<readonly number[]>(),
+ *   snapshots: valueCodec<number>(),
+ * });
+ * ```
  */
 export function channelNetwork<C, S>(options: ChannelNetworkOptions<C, S>): ChannelNetwork<C, S> {
   const settings = channelSettingsOf(options);

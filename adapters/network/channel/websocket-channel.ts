@@ -24,8 +24,15 @@ type RelayUrl = string | URL;
  * or gives an invalid URL, `onLost` gets the cause, and the channel calls it again. The call and
  * the handshake together may take `silenceMs`.
  *
- *     webSocketChannel('ws://127.0.0.1:8081/game-7');
- *     webSocketChannel(async () => `wss://example.com/relay?ticket=${await fetchTicket()}`);
+ * @example
+ * ```ts
+ * import { webSocketChannel } from 'rxraft/network/channel';
+ *
+ * declare function ticket(): Promise<string>;
+ *
+ * export const local = webSocketChannel('ws://127.0.0.1:8081/game-7');
+ * export const remote = webSocketChannel(async () => `wss://example.com/relay?${await ticket()}`);
+ * ```
  */
 export function webSocketChannel(
   url: RelayUrl | (() => RelayUrl | PromiseLike<RelayUrl>),

@@ -35,6 +35,29 @@ export type { OpenedSocket, PeerSocket, WebsocketNetworkOptions } from './option
  *
  *     actions          -m-----i------|      m: sendMessage, i: installSnapshot
  *     inputs           ---r-------s--|      r: received, s: snapshotSent
+ *
+ * @example
+ * ```ts
+ * import { createServer } from 'node:http';
+ * import { valueCodec } from 'rxraft/codec';
+ * import { acceptPeers, websocketNetwork } from 'rxraft/network/websocket';
+ * import { diskStore } from 'rxraft/storage/disk';
+ *
+ * const addresses: Record<string, string> = { b: '127.0.0.1:7002', c: '127.0.0.1:7003' };
+ * const commands = valueCodec<readonly number[]>();
+ * const store = await diskStore({ folder: 'data/a', cluster: 'counter', node: 'a', commands });
+ * const server = createServer().listen(7001, '127.0.0.1');
+ *
+ * // Pass it to `loop`, together with `store.storage`.
+ * export const network = websocketNetwork({
+ *   cluster: 'counter',
+ *   id: 'a',
+ *   peers: (peer) => addresses[peer],
+ *   sockets: acceptPeers(server),
+ *   commands,
+ *   snapshots: store.snapshots,
+ * });
+ * ```
  */
 export function websocketNetwork<C, S>(
   options: WebsocketNetworkOptions<C, S>,

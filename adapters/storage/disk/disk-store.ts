@@ -84,6 +84,24 @@ export interface DiskStore<C> extends Store<C, SnapshotFile> {
 /**
  * Opens a folder and durably increments its generation. Rejects with a StoreError if it can't be
  * opened or is not complete (see `StoreFault`), and leaves the data unchanged.
+ *
+ * @example
+ * ```ts
+ * import { loop, raft, type Adapters } from 'rxraft';
+ * import { valueCodec } from 'rxraft/codec';
+ * import { diskStore, type SnapshotFile } from 'rxraft/storage/disk';
+ *
+ * declare const others: Omit<Adapters<readonly number[], SnapshotFile>, 'storage'>;
+ *
+ * const { recovered, storage } = await diskStore({
+ *   folder: 'data/a',
+ *   cluster: 'counter',
+ *   node: 'a',
+ *   commands: valueCodec<readonly number[]>(),
+ * });
+ * const core = raft({ id: 'a', initialVoters: ['a', 'b', 'c'], ...recovered });
+ * loop(core, { ...others, storage }).subscribe();
+ * ```
  */
 export async function diskStore<C>(options: DiskStoreOptions<C>): Promise<DiskStore<C>> {
   const fault = validateNodeId(options.node);

@@ -52,8 +52,14 @@ const promiseTurns = 30;
 let lastRun: Promise<unknown> = Promise.resolve();
 
 /**
- * Rejects with the seed and the last events if the invariant breaks, or if the app or `act` throws.
- * Rejects with a ConfigError for invalid options. Real timers and I/O wait until the run ends.
+ * Runs an app on a cluster in virtual time. The `users` repeat `act` while messages are disturbed,
+ * and nodes are cut off and crash. Rejects with the seed and the last events if the invariant
+ * breaks, or if the app or `act` throws anything but a Refused or `rxraft/unavailable`. Rejects
+ * with a ConfigError for invalid options.
+ *
+ * The seed determines the run, including `Date.now()` and random numbers. It does not determine
+ * `new Date()`, so write `new Date(now)`. The clock jumps ahead to the timers of the app, by up to
+ * 50 minutes in all. Real timers and I/O wait until the run ends, so give your tasks mocks.
  */
 export async function simulateApp<A extends App>(
   app: A,
