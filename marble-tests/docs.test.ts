@@ -116,7 +116,7 @@ describe('docs/reference/raftbare.md', () => {
     const defects = rowsOf(text);
     expect(defects).toHaveLength(21);
     for (const [number = '', , link = ''] of defects) {
-      const [, file = ''] = /\(\.\.\/(.*)\)/.exec(link) ?? [];
+      const [, file = ''] = /\(\.\.\/\.\.\/(.*)\)/.exec(link) ?? [];
       expect(read(file), file).toMatch(new RegExp(`\\b${number}\\b`));
     }
   });

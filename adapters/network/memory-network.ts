@@ -66,7 +66,7 @@ export interface MemoryNetwork<C = unknown, S = unknown> {
  *
  * declare function others(): Pick<Adapters, 'clock' | 'stateMachine'>;
  *
- * const network = memoryNetwork({ link: () => latency({ minimumMs: 5 }) });
+ * const network = memoryNetwork<unknown, unknown>({ link: () => latency({ minimumMs: 5 }) });
  * const initialVoters = ['a', 'b', 'c'];
  * for (const id of initialVoters) {
  *   const { recovered, storage } = memoryStore();
