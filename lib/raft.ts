@@ -34,16 +34,17 @@ import { Node } from './node.js';
  *
  * @example
  * ```ts
- * import { of } from 'rxjs';
+ * import { Subject } from 'rxjs';
  * import { raft, selectRole, type Input } from 'rxraft';
  *
- * // The timer of node a fires, and b agrees to an election.
- * const input$ = of<Input[]>(
- *   { type: 'timedOut' },
- *   { type: 'received', message: { type: 'preVoteReply', from: 'b', term: 0, round: 1 } },
- * );
+ * const input$ = new Subject<Input>();
  * const node = raft({ id: 'a', initialVoters: ['a', 'b', 'c'] });
- * input$.pipe(node, selectRole()).subscribe(console.log); // follower, candidate
+ * input$.pipe(node, selectRole()).subscribe(console.log); // follower
+ *
+ * // The timer of node a fires, and b agrees to an election.
+ * input$.next({ type: 'timedOut' });
+ * const message = { type: 'preVoteReply', from: 'b', term: 0, round: 1 } as const;
+ * input$.next({ type: 'received', message }); // candidate
  * ```
  */
 export function raft<C = unknown, S = unknown>(
