@@ -31,6 +31,21 @@ import { Node } from './node.js';
  * `config` is invalid.
  *
  * `create` makes the node. To record it, pass `create` of a `Recorder` (`rxraft/trace`).
+ *
+ * @example
+ * ```ts
+ * import { Subject } from 'rxjs';
+ * import { raft, selectRole, type Input } from 'rxraft';
+ *
+ * const input$ = new Subject<Input>();
+ * const node = raft({ id: 'a', initialVoters: ['a', 'b', 'c'] });
+ * input$.pipe(node, selectRole()).subscribe(console.log); // follower
+ *
+ * // The timer of node a fires, and b agrees to an election.
+ * input$.next({ type: 'timedOut' });
+ * const message = { type: 'preVoteReply', from: 'b', term: 0, round: 1 } as const;
+ * input$.next({ type: 'received', message }); // candidate
+ * ```
  */
 export function raft<C = unknown, S = unknown>(
   config: RaftConfig<C, S>,
