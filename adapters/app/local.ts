@@ -29,14 +29,19 @@ export type UserOf<A extends App> = InputOf<A['user']>;
 /** Its own `command` and `query` have the internal ones, which get null as their user. */
 export interface LocalApp<A extends App> extends NodeHandle, Api<A, false> {
   /**
-   * All commands and queries, for a user. It needs no closing. Throws a TypeError.
+   * Returns all commands and queries for a user, also the internal ones. Use it in your routes. The
+   * result needs no closing. Throws a TypeError if the user or the options are invalid.
    *
    *     await node.as(user, { signal, requestId: request.get('Idempotency-Key') }).command.pay(7);
    */
   readonly as: ((user: UserOf<A>, options?: CallOptions) => Api<A, boolean>) &
     // This signature fits `users.map(node.as)`.
     ((user: UserOf<A>) => Api<A, boolean>);
-  /** Reads once. Waits up to `timeoutMs` for a migration. Rejects with a RequestError. */
+  /**
+   * Reads the tables once. The read is linearizable: it sees each write that was acknowledged
+   * before the call, on any node. It waits up to `timeoutMs` for a migration of a table that it
+   * uses. Rejects with a RequestError.
+   */
   readonly read: <Part>(
     selector: (db: ReadOnlyDatabase<A['tables']>) => Part,
     options?: AppReadOptions,
@@ -49,7 +54,10 @@ export interface LocalApp<A extends App> extends NodeHandle, Api<A, false> {
   readonly changes$: <Name extends keyof A['tables'] & string>(
     table: Name,
   ) => Observable<Change<RowOf<A['tables'][Name]>>>;
-  /** Ends the connections of a user on all nodes. Their pages are authenticated again. */
+  /**
+   * Ends the connections of a user on all nodes. The pages reconnect, and `authenticate` checks
+   * them again. Call it after a logout or a change of rights in another system.
+   */
   readonly disconnect: (user: UserOf<A>) => Promise<void>;
 }
 

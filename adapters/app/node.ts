@@ -48,18 +48,44 @@ export type { UserLimits } from './model/users.js';
 export interface AppOptions extends Partial<Omit<StoreNodeOptions, 'origins'>>, RuntimeOptions {}
 
 export interface AppNode<A extends App> extends LocalApp<A> {
-  /** For other nodes, the command line, the metrics and the dashboard. Pages must not reach it. */
+  /**
+   * The node's own port, for other nodes, the command line, backups, the metrics and the dashboard.
+   * Keep it private, because it serves all data.
+   */
   readonly address: string;
-  /** Serves pages until it is unsubscribed, or the node stops. Throws a ConfigError. */
+  /**
+   * Lets web pages connect by WebSocket to a path of your HTTP server, by default `/live`. It ends
+   * when you unsubscribe, or the node stops. Closing the server ends the connections of its pages,
+   * but does not stop the node. Throws a ConfigError.
+   */
   readonly attach: (server: Server, options: AttachOptions<UserOf<A>>) => Subscription;
 }
 
 /**
  * Starts a node of an app. Throws a ConfigError; `started` rejects with any later error.
  *
- *     const node = startApp(seats);
- *     node.attach(httpServer, { authenticate: (request) => userOf(request.headers.cookie) });
- *     await node.as({ name: 'ann' }).command.hold('A1');
+ * If your routes send commands, set `timeoutMs`. Without it, a command waits behind other commands
+ * without a time limit. Await `stop()` before the process ends.
+ *
+ * @example
+ * ```ts
+ * import { createServer } from 'node:http';
+ * import { defineApp, table } from 'rxraft/app';
+ * import { startApp } from 'rxraft/app/node';
+ * import { z } from 'zod';
+ *
+ * declare function userOf(cookie: string | undefined): string | null;
+ *
+ * const { app, command } = defineApp({ user: z.string(), tables: { notes: table(z.string()) } });
+ * const notes = app({
+ *   save: command(z.string(), ({ db, user }, text) => db.notes.set(user, text)),
+ * });
+ *
+ * const node = startApp(notes, { timeoutMs: 10_000 }); // one node, with its data in ./data/a
+ * const server = createServer().listen(3000, '127.0.0.1');
+ * node.attach(server, { authenticate: (request) => userOf(request.headers.cookie) });
+ * await node.as('ann').command.save('hello');
+ * ```
  */
 export function startApp<A extends App>(app: A, options: AppOptions = {}): AppNode<A> {
   if (process.env[rehearsalVariable] !== undefined) {

@@ -26,9 +26,16 @@ Examples:
   rxraft rehearse --app shop.js --from shop.backup
   rxraft rehearse --data copy --reducer shop.js
 
-The module of an app must not call startApp. If Node can't run its TypeScript,
-give the compiled file, or install tsx and set NODE_OPTIONS='--import tsx'.
-The exit code is 1 if a record would fail, or vanish without --may-delete.`;
+With --app, the module's default export, or its only exported app, is rehearsed.
+The module must not call startApp. The data in --from is never changed.
+With --export, the report goes to standard error.
+
+For TypeScript, give the compiled file, or install tsx and set
+NODE_OPTIONS='--import tsx'. From 22.18 on, Node runs a .ts file itself, if it
+only has to remove types and the imports name .ts files.
+
+The exit code is 1 if a record would fail, if a table that --may-delete does not
+name would lose records, or if the app lacks a migration that the data has passed.`;
 
 export function addRehearseCommand(program: Command): void {
   const reducerHelp = 'module with reducer, initialState, version and previous';

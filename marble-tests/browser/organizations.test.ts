@@ -6,13 +6,13 @@ import { build } from 'esbuild';
 import type { Page } from 'playwright';
 import { chromium as engine } from 'playwright';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
+import { loginGuide } from '../app/login-guide.js';
 import { listen, newFolder } from '../app/served.js';
 import { freeAddresses } from '../free-addresses.js';
-import { Snippets } from '../snippets.js';
 import { chromium } from './chromium.js';
 
-const guide = new Snippets('docs/guides/login.md', 'organizations');
-const [, , plans = '', server = ''] = guide.programs;
+const { guide, files, plansWithActiveOrg: plans } = loginGuide('organizations');
+const server = files.get('plans-server.ts') ?? '';
 
 afterAll(() => guide.remove());
 
@@ -23,14 +23,29 @@ const script = `
   const api = connect(new URLSearchParams(location.search).get('live'));
   function Plan() {
     const org = useQuery(api.query.activeOrg).value ?? '';
-    const { value, error } = useQuery(api.query.plan, { org });
-    const save = useCommand(api.command.setPlan);
+    const { value, error } = useQuery(api.query.list, { org });
+    const save = useCommand(api.command.add);
     return <form action={(form) => save.run({ org, text: form.get('text') }).catch(() => {})}>
-      <h1>{error?.code ?? (value === '' ? 'empty' : value)}</h1>
+      <h1>{error?.code ?? (value && (value[0]?.[1].text ?? 'empty'))}</h1>
       <input name="text" disabled={save.isPending} /><output>{save.error?.code}</output>
     </form>;
   }
   createRoot(document.querySelector('main')).render(<Plan />);`;
+
+const guideScript = `${files.get('plans-page.tsx')}
+  import { createRoot } from 'react-dom/client';
+  createRoot(document.querySelector('main')).render(<Home />);`;
+
+async function htmlOf(contents: string): Promise<string> {
+  const { outputFiles } = await build({
+    stdin: { contents, loader: 'tsx', resolveDir: process.cwd() },
+    bundle: true,
+    minify: true,
+    write: false,
+    jsx: 'automatic',
+  });
+  return `<!doctype html><main></main><script>${outputFiles[0]?.text}</script>`;
+}
 
 /** Signs everyone in as Bob. */
 function provider(): Promise<string> {
@@ -61,14 +76,7 @@ async function startNodes() {
     .replace('{ organization }', '{ genericOAuth, organization }')
     .replace('[organization()', `$&, genericOAuth(${JSON.stringify({ config })})`);
   guide.write(withProvider, 'plans');
-  const { outputFiles } = await build({
-    stdin: { contents: script, loader: 'jsx', resolveDir: process.cwd() },
-    bundle: true,
-    minify: true,
-    write: false,
-    jsx: 'automatic',
-  });
-  const html = `<!doctype html><main></main><script>${outputFiles[0]?.text}</script>`;
+  const [html, guideHtml] = await Promise.all([script, guideScript].map(htmlOf));
   const start = async (id: string, at: number) => {
     const baseURL = origins[at] ?? '';
     const options = { id, nodes: { a, b, c }, folder: newFolder(), timeoutMs: 20_000 };
@@ -82,6 +90,7 @@ async function startNodes() {
     const [routes] = started.server.listeners('request') as RequestListener[];
     started.server.removeAllListeners('request').on('request', (request, response) => {
       if (request.url?.startsWith('/api/')) routes?.(request, response);
+      else if (request.url === '/guide') response.end(guideHtml);
       else response.end(request.url === '/' ? '<!doctype html>' : html);
     });
     onTestFinished(started.node.stop);
@@ -181,4 +190,17 @@ it('follows OAuth, an invitation, a switch, a new password and a removal without
   await invite();
   await shows(bob, 'without Bob');
   expect(disturbances).toEqual([]);
+
+  // The guide's own page.
+  const texts = (page: Page, selector: string) =>
+    expect.poll(() => page.locator(selector).allTextContents());
+  await phone.goto(`${c}/guide`);
+  await texts(phone, 'p').toEqual(['Please log in']);
+  await Promise.all([ann.goto(`${a}/guide`), bob.goto(`${b}/guide`)]);
+  await save(ann, 'newest');
+  await texts(bob, 'li').toContain('newest');
+  await post(ann, 'organization/remove-member', { ...acme, memberIdOrEmail: 'bob@example.com' });
+  await texts(bob, 'li').toEqual(['plan of garage']);
+  await bob.click('text=New organization');
+  await texts(bob, 'h2').toContain('Acme');
 });

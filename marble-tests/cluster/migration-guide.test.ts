@@ -1,4 +1,4 @@
-/** Runs the commands of docs/guides/changing-an-app.md, and compares what they print. */
+/** Runs the commands of docs/reference/migrations.md and its guide, and compares what they print. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
@@ -10,11 +10,14 @@ import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 import { consoleBlocks, terminal } from './terminal.js';
 
-const guide = new Snippets('docs/guides/changing-an-app.md', 'migration-guide');
+const guide = new Snippets(
+  ['docs/guides/changing-an-app.md', 'docs/reference/migrations.md'],
+  'migration-guide',
+);
 const mistaken = /```js\n([^]*?)```/.exec(guide.text)?.[1] ?? '';
 const corrected = mistaken.replace('old.active', 'old.isActive');
 const blocks = consoleBlocks(guide.text);
-const [rehearsal = '', correction = '', wayBack = ''] = blocks;
+const [firstRehearsal = '', rehearsal = '', correction = '', wayBack = ''] = blocks;
 const folder = dirname(guide.write('', 'shop', 'js'));
 const [listen = ''] = await freeAddresses(1);
 const { shell, type } = terminal(folder, listen);
@@ -50,8 +53,26 @@ async function deploy(code: string, name: string) {
   return start((await guide.start<{ shop: App }>(code, name)).shop);
 }
 
+it('the guide rehearses its migration on a backup, and deploys it', async () => {
+  const code = guide.programs.find((text) => text.startsWith('// priced.ts')) ?? '';
+  guide.compile(code, 'priced');
+  const Seat = z.object({ owner: z.string(), since: z.number(), isPaid: z.boolean() });
+  const { app, command } = defineApp({ user: z.string(), tables: { seats: table(Seat) } });
+  const add = command.internal(({ db }) => {
+    for (const id of ['A1', 'C1']) db.seats.set(id, { owner: 'ann', since: 5, isPaid: true });
+  });
+  const old = start(app({ add }));
+  await old.node.command.add();
+  expect(await type(firstRehearsal)).toEqual([0, 0]);
+  await old.node.stop();
+
+  const { node, log } = start((await guide.start<{ priced: App }>(code, 'deployed')).priced);
+  await expect.poll(log).toContain('addPrice of seats is complete: 2 changed');
+  await node.stop();
+});
+
 it('a rehearsal shows the mistake, and brings back what its deploy has deleted', async () => {
-  expect(blocks).toHaveLength(3);
+  expect(blocks).toHaveLength(4);
   const printed = vi.spyOn(console, 'log').mockReturnValue();
   await fill();
   guide.write(mistaken, 'shop', 'js');

@@ -1,24 +1,67 @@
-/** Compiles the files of docs/guides/login.md, and runs them. */
+/** Compiles the files of docs/guides/login.md and its reference, and runs them. */
 import type { Server } from 'node:http';
+import { firstValueFrom } from 'rxjs';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
+import type { App, Procedure } from '../../adapters/app/index.js';
+import { AppCluster } from '../../adapters/testing/index.js';
+import { loginGuide } from '../app/login-guide.js';
 import { newFolder, PlainPage } from '../app/served.js';
 import { freeAddresses } from '../free-addresses.js';
-import { errorsOf, Snippets } from '../snippets.js';
+import { errorsOf } from '../snippets.js';
 
-const guide = new Snippets('docs/guides/login.md', 'login');
-const [, server = ''] = guide.programs;
-const files = guide.programs.map((text) =>
-  guide.write(text, /^\/\/ (.*)\.ts/.exec(text)?.[1] ?? ''),
-);
+const { guide, files, plansWithActiveOrg } = loginGuide('login');
+const server = files.get('server.ts') ?? '';
+const paths = [...files].map(([file, code]) => {
+  const [, name = '', extension] = /(.*)\.(\w+)/.exec(file) ?? [];
+  return guide.write(code, name, extension);
+});
 
 afterAll(() => guide.remove());
 
 it('compiles', () => {
-  expect(errorsOf(files)).toEqual([]);
+  expect(guide.text.match(/```ts/g)).toHaveLength(files.size);
+  const variants = [
+    guide.write(plansWithActiveOrg, 'active-plans'),
+    guide.write(server.replaceAll('team', 'plans'), 'server-with-plans'),
+  ];
+  expect(errorsOf([...paths, ...variants])).toEqual([]);
 });
 
-// The guide's own test. browser/organizations.test.ts runs its second server.
-await import(/* @vite-ignore */ files.at(-1) ?? '');
+// The reference's own test. browser/organizations.test.ts runs the page and the second server.
+await import(/* @vite-ignore */ paths.find((path) => path.endsWith('plans.test.ts')) ?? '');
+
+it('lets only an owner remove a plan, and only one of that organization', async () => {
+  type Plans = App<
+    App['user'],
+    App['tables'],
+    Record<'add' | 'remove', Procedure<'command', true>> & { list: Procedure<'query', true> }
+  >;
+  const { login, plans } = await guide.start<{
+    login: Record<'addUser' | 'addRecord', (...args: unknown[]) => Promise<unknown>>;
+    plans: Plans;
+  }>(files.get('plans.ts') ?? '', 'own-plans');
+  const cluster = new AppCluster(plans);
+  onTestFinished(() => cluster.stop());
+  const node = cluster.node('a');
+  for (const id of ['acme', 'garage'])
+    await login.addRecord(node, 'organization', { id, slug: id });
+  const join = async (id: string, organizationId: string, role: string) => {
+    await login.addUser(node, { id, name: id, email: `${id}@example.com` });
+    await login.addRecord(node, 'member', { id, userId: id, organizationId, role });
+    return cluster.connect({ id });
+  };
+  const ann = await join('ann', 'acme', 'owner');
+  const bob = await join('bob', 'acme', 'member');
+  const cy = await join('cy', 'garage', 'owner');
+  const list = () => firstValueFrom(ann.query.list({ org: 'acme' })) as Promise<[string][]>;
+  await ann.command.add({ org: 'acme', text: 'grow' });
+  const id = (await list())[0]?.[0];
+  const forbidden = { code: 'forbidden' };
+  await expect(bob.command.remove({ org: 'acme', id })).rejects.toMatchObject(forbidden);
+  await expect(cy.command.remove({ org: 'garage', id })).rejects.toMatchObject(forbidden);
+  await ann.command.remove({ org: 'acme', id });
+  expect(await list()).toEqual([]);
+});
 
 it('signs up, serves a page, and ends it at the logout', async () => {
   const [listen, address = ''] = await freeAddresses(2);

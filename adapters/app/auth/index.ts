@@ -44,7 +44,10 @@ export interface Login<Options extends BetterAuthOptions> {
   readonly authenticate: <User>(
     auth: SessionSource<User>,
   ) => (request: IncomingMessage) => Promise<User | null>;
-  /** Takes the `db` of a command or query. Leaves out the fields with `returned: false`. */
+  /**
+   * Finds a user with the `db` of a command or query. The result lacks the fields that have
+   * `returned: false`.
+   */
   readonly userById: (db: object, id: string) => LoginUser<Options> | undefined;
   /** Like `userById`. It ignores case. */
   readonly userByEmail: (db: object, email: string) => LoginUser<Options> | undefined;
@@ -68,13 +71,18 @@ export interface DefinedLogin<Options extends BetterAuthOptions> extends Login<O
   ) => (request: IncomingMessage) => Promise<Awaited<User> | null>) &
     Login<Options>['authenticate'];
   /**
-   * Takes the `db` of a guard, command or query. The records have their tokens and hashes.
+   * Takes the `db` of a guard, command or query. Returns a typed table for each model of Better
+   * Auth and its plugins, with the records by their ids. A reference, or a field with `unique` or
+   * `index: true`, has an index such as `byUserId`.
+   *
+   * The records include tokens and password hashes, so return only the fields that a page needs. To
+   * change a record, call `auth.api`.
    *
    *     login.tables(db).member.byUserId(user.id).values()
    */
   readonly tables: (db: object) => LoginTables<Options>;
   /**
-   * For tests, also in a marble diagram.
+   * For tests: stores a record of the login. It works in a marble diagram.
    *
    *     login.addRecord(node, 'member', { id: 'm1', userId: 'ann', organizationId: 'acme' })
    */
@@ -84,7 +92,7 @@ export interface DefinedLogin<Options extends BetterAuthOptions> extends Login<O
     record: { id: string } & Partial<LoginRecord<Options, Model>>,
   ) => Promise<unknown>;
   /**
-   * For tests, also in a marble diagram.
+   * For tests: deletes a record of the login. It works in a marble diagram.
    *
    *     login.deleteRecord(node, 'member', 'm1')
    */
@@ -96,12 +104,29 @@ export interface DefinedLogin<Options extends BetterAuthOptions> extends Login<O
 }
 
 /**
- * Takes the options of Better Auth. It and its functions throw a ConfigError.
+ * Defines a login that keeps the users and sessions of Better Auth in the tables of an app. Give it
+ * the options of Better Auth, with all plugins, OAuth providers and additional fields. It and the
+ * functions of its result throw a ConfigError.
  *
- *     const login = defineLogin({ emailAndPassword: { enabled: true } });
- *     const node = startApp(login.addTo(notes));
- *     const auth = betterAuth({ ...login.options, database: login.database(node) });
- *     node.attach(server, { authenticate: login.authenticate(auth) });
+ * @example
+ * ```ts
+ * import { createServer } from 'node:http';
+ * import { betterAuth } from 'better-auth';
+ * import { toNodeHandler } from 'better-auth/node';
+ * import { defineApp } from 'rxraft/app';
+ * import { startApp } from 'rxraft/app/node';
+ * import { defineLogin } from 'rxraft/better-auth';
+ * import { z } from 'zod';
+ *
+ * const login = defineLogin({ emailAndPassword: { enabled: true } });
+ * const User = z.object({ id: z.string(), name: z.string() });
+ * const { app, query } = defineApp({ user: User, tables: {} });
+ * const node = startApp(login.addTo(app({ me: query(({ user }) => user.name) })));
+ *
+ * const auth = betterAuth({ ...login.options, database: login.database(node) });
+ * const server = createServer(toNodeHandler(auth)).listen(3000, '127.0.0.1');
+ * node.attach(server, { authenticate: login.authenticate(auth) });
+ * ```
  */
 export function defineLogin<Options extends BetterAuthOptions>(
   options: Options,

@@ -17,11 +17,12 @@ export type TriggerMode = (typeof triggerModes)[number];
 
 export interface MigrationOptions {
   /**
-   * How many records of its table it may delete. It stops before one more, and a deploy with
-   * corrected code or a higher number goes on from there. `Infinity` drops a table. Default 0.
+   * How many records of its table the migration may delete. It stops before it would delete one
+   * more, and a deploy with corrected code or a higher number goes on from there. Give about the
+   * number that you expect, or `Infinity` to drop a table. Default 0.
    */
   readonly mayDelete?: number;
-  /** A table with triggers needs it. */
+  /** What the table's triggers do. If it has triggers, the node does not start without this. */
   readonly triggers?: TriggerMode;
 }
 
@@ -35,16 +36,27 @@ export interface MigrationRules {
 const rulesKey = Symbol.for('rxraft.migration');
 
 /**
- * `change` gets a record as it is stored, and returns the new one, or null to delete it. A test can
- * call the result in the same way. Throws a ConfigError.
+ * Declares a migration, which rewrites each record of a table once. Throws a ConfigError.
  *
- *     table(Order, { migrations: {
- *       toCents: migration(({ euros }) => ({ cents: euros * 100 }), { triggers: 'none' }),
- *       dropDrafts: migration((old) => (old.isDraft ? null : old), {
- *         mayDelete: 200,
- *         triggers: 'writes',
- *       }),
- *     } })
+ * `change` gets a record as it is stored, without the table's `defaults`, and its key. It returns
+ * the new record, or null to delete it. The result of the table's last migration gets the
+ * `defaults`, and must pass the schema. A test can call the returned function like `change`.
+ *
+ * @example
+ * ```ts
+ * import { migration, table } from 'rxraft/app';
+ * import { z } from 'zod';
+ *
+ * export const orders = table(z.object({ cents: z.int() }), {
+ *   migrations: {
+ *     dropDrafts: migration((old) => (old.isDraft ? null : old), {
+ *       mayDelete: 200,
+ *       triggers: 'writes',
+ *     }),
+ *     toCents: migration((old) => ({ cents: Math.round(old.euros * 100) }), { triggers: 'none' }),
+ *   },
+ * });
+ * ```
  */
 export function migration<Old = any, New = unknown>(
   change: (old: Old, key: string) => New,
