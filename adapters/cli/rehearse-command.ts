@@ -34,8 +34,8 @@ For TypeScript, give the compiled file, or install tsx and set
 NODE_OPTIONS='--import tsx'. From 22.18 on, Node runs a .ts file itself, if it
 only has to remove types and the imports name .ts files.
 
-The exit code is 1 if a record would fail, if a table that --may-delete does not
-name would lose records, or if the app lacks a migration that the data has passed.`;
+The exit code is 1 if a record would fail, if a table would lose records and
+--may-delete does not name it, or if the app lacks a migration that has run.`;
 
 export function addRehearseCommand(program: Command): void {
   const reducerHelp = 'module with reducer, initialState, version and previous';

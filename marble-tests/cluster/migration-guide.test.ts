@@ -1,4 +1,4 @@
-/** Runs the commands of docs/reference/migrations.md and its guide, and compares what they print. */
+/** Runs the commands of changing-an-app.md and migrations.md, and compares what they print. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
