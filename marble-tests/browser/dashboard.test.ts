@@ -142,6 +142,8 @@ describe('the dashboard', () => {
     await waitForText(rowOf(page, first), /killed/);
     expect(await page.locator(':focus').getAttribute('aria-label')).toBe(`Start ${first}`);
     await waitForText(page.getByRole('status'), /does not answer: start it/);
+    await waitForText(headline(page).locator('strong'), /^The cluster works, but [^.]*\.$/);
+    await waitForText(headline(page).locator('.detail'), /does not answer: start it\./);
     await page.locator('.diagram .message.voteCall').first().waitFor({ state: 'attached' });
     await page.locator('.diagram .message.voteGranted').first().waitFor({ state: 'attached' });
     await waitForText(page.locator('.story'), /does not respond\./);

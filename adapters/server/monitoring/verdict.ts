@@ -1,6 +1,6 @@
 /**
- * Says how a cluster is, and what to do about it. `rxraft status`, `/status` and the dashboard
- * begin with this text.
+ * Says how a cluster is, and what to do about it. `rxraft status` and `/status` begin with this
+ * text. The dashboard shows it as a headline and its detail.
  */
 import type { Role } from '../../../lib/action.js';
 import type { LogIndex, NodeId, Term } from '../../../lib/position.js';
@@ -79,6 +79,17 @@ export function verdictOf(reports: readonly NodeReport[]): string {
 /** Whether a verdict reports evidence of broken safety. */
 export function isUnsafe(verdict: string): boolean {
   return verdict.startsWith(unsafePrefix);
+}
+
+/**
+ * Splits a verdict into the one sentence that gives the state of the cluster, and all others. The
+ * state is the first sentence, unless the verdict ends with an `outlook`.
+ */
+export function headlineOf(verdict: string): { readonly state: string; readonly detail: string } {
+  const sentences = verdict.split(/(?<=\.) /);
+  const endsWithOutlook = /^(The cluster works|Writes may have to)/.test(sentences.at(-1) ?? '');
+  const state = (endsWithOutlook ? sentences.pop() : sentences.shift()) ?? '';
+  return { state, detail: sentences.join(' ') };
 }
 
 type ReportsById = ReadonlyMap<NodeId, NodeReport>;

@@ -162,7 +162,20 @@ export class Certificates implements PeerTls {
 /**
  * The `webSocket` of `client`, `observe` and `keyValueClient` on Node, for nodes with certificates.
  * `folder` is that of the client, as `rxraft certs` makes it; with a `token`, its `ca.pem` is
- * enough. Throws a ConfigError.
+ * enough. Each new connection reads the folder again, so a renewed certificate needs no restart.
+ * Throws a ConfigError.
+ *
+ * @example
+ * ```ts
+ * import { certifiedWebSocket } from 'rxraft/certificates';
+ * import { keyValueClient } from 'rxraft/key-value';
+ *
+ * // The folder comes from: rxraft certs ./certs --peers … --client 'web=write shop/'
+ * const webSocket = certifiedWebSocket('./certs/web');
+ * const store = keyValueClient(['10.0.0.1:7101', '10.0.0.2:7101'], { webSocket });
+ * await store.put('shop/2', 'open');
+ * store.close();
+ * ```
  */
 export function certifiedWebSocket(folder: string, token?: string): WebSocketClass {
   const certificates = new Certificates(folder, token);

@@ -30,11 +30,17 @@ export interface SecurityOptions {
    * runs. Default: neither.
    */
   readonly certs?: string | undefined;
-  /** A file with tokens of clients: see docs/guides/security.md. Default: only certificates. */
+  /**
+   * A file with the tokens of clients. Each line has a token, the client's name, its role and any
+   * prefixes, such as `TOKEN ann read shop/`. `# text` is a comment. In a prefix, write `%23` for
+   * `#` and `%20` for a space. The node reads the file again every minute. Needs `certs`. Default:
+   * only certificates.
+   */
   readonly tokens?: string | undefined;
   /**
    * A file that gets a line of JSON for each change that a client has asked for, and for each
    * request without the necessary rights: who, from where, what, and the outcome. Never values.
+   * The newest 256 MiB are kept, half of them in `FILE.1`. Default: no audit log.
    */
   readonly audit?: string | undefined;
 }

@@ -1,7 +1,11 @@
 /** The first sentence of `rxraft status`, `/status` and the dashboard. */
 import { describe, expect, it } from 'vitest';
 import type { NodeReport } from '../../../adapters/server/monitoring/verdict.js';
-import { conflictNotice, verdictOf } from '../../../adapters/server/monitoring/verdict.js';
+import {
+  conflictNotice,
+  headlineOf,
+  verdictOf,
+} from '../../../adapters/server/monitoring/verdict.js';
 
 /**
  * A cluster with the voters n1 to n`count`. The leader n1 and its followers answer, except for
@@ -209,5 +213,47 @@ describe('the verdict on a cluster', () => {
     expect(verdictOf(node === undefined ? [] : [node])).toBe(
       'No cluster yet: add n1 with rxraft add.',
     );
+  });
+});
+
+describe('the headline of the dashboard is one sentence, and the detail has the others', () => {
+  const electing = { role: 'candidate', leader: null } as const;
+  const starting = { ...electing, term: 0, voters: [], notice: 'is starting' } as const;
+  const slow = 'is slow: its disk needs 150 ms for a write.';
+  it.each<[string, NodeReport[], string, string]>([
+    ['healthy', cluster(3), 'Healthy: survives the loss of 1 more node.', ''],
+    ['a lost node', cluster(3, { n3: null }), works1, 'n3 does not answer: start it.'],
+    [
+      'a warning with dots',
+      cluster(3, { n2: { notice: "can't write ./a.log after 1.5 s. Check its disk" } }),
+      works2,
+      "n2 can't write ./a.log after 1.5 s. Check its disk.",
+    ],
+    [
+      'two slow nodes',
+      cluster(3, { n2: { writeMs: 150 }, n3: { writeMs: 150 } }),
+      'Writes may have to wait for these nodes.',
+      `n2 ${slow} n3 ${slow}`,
+    ],
+    [
+      'no quorum',
+      cluster(3, { n2: null, n3: null }),
+      'No quorum: 1 of 3 nodes answers, 2 are needed.',
+      'Start n2 or n3.',
+    ],
+    [
+      'no leader',
+      cluster(3, { n1: electing, n2: electing, n3: electing }),
+      'No leader: 3 of 3 nodes are electing one.',
+      'If this lasts, check the network between them.',
+    ],
+    [
+      'no members yet',
+      cluster(2, { n1: starting, n2: { ...starting, notice: 'waits for n3' } }),
+      'Not ready: n1 is starting.',
+      'n2 waits for n3.',
+    ],
+  ])('%s', (_, reports, state, detail) => {
+    expect(headlineOf(verdictOf(reports))).toEqual({ state, detail });
   });
 });

@@ -9,7 +9,7 @@ import { ringView } from '../../../views/ring.js';
 import { storyView } from '../../../views/story.js';
 import { logo, timeView } from '../../../views/time.js';
 import type { NodeReport } from '../../monitoring/verdict.js';
-import { verdictOf } from '../../monitoring/verdict.js';
+import { headlineOf, verdictOf } from '../../monitoring/verdict.js';
 import type { AppViews } from './app/views.js';
 import { curves } from './charts.js';
 import type { DataPanel } from './data-panel.js';
@@ -95,8 +95,9 @@ function headline(player: LivePlayer, reports: NodeReport[], verdict: string): T
   const [leader] = verdict.startsWith('No leader') ? [] : leadersAt(run, moment);
   const leads = html`<b>${leader?.id}</b> leads in term <b>${leader?.view.term}</b> · `;
   const count = `${reports.length} of ${run.nodes.length} nodes respond`;
-  const text = html`<strong class=${verdict.startsWith('Healthy') ? '' : 'alarm'}
-    >${verdict}</strong
-  >`;
-  return html`${text} ${leader === undefined ? nothing : leads}${count}`;
+  const { state, detail } = headlineOf(verdict);
+  const isCalm = /^(Healthy|The cluster works, and)/.test(state);
+  const text = html`<strong class=${isCalm ? '' : 'alarm'}>${state}</strong>`;
+  const advice = detail === '' ? nothing : html`<span class="detail alarm">${detail}</span>`;
+  return html`${text} ${advice} ${leader === undefined ? nothing : leads}${count}`;
 }
