@@ -1,4 +1,4 @@
-/** Runs the commands and the program of docs/guides/security.md. */
+/** Runs the commands and the program of docs/guides/security.md and its reference. */
 import { execFile, execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { Snippets } from '../snippets.js';
 import type { ProcessResult } from './cluster.js';
 import { cleanUp, program, Run, temporaryFolder } from './cluster.js';
 
-const page = new Snippets('docs/guides/security.md', 'security');
+const page = new Snippets(['docs/guides/security.md', 'docs/reference/security.md'], 'security');
 const blocks = page.text.match(/(?<=```sh\n)[^`]*/g) ?? [];
 const unused = new Set(blocks);
 const folder = temporaryFolder();

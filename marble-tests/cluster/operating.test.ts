@@ -12,6 +12,8 @@ const root = fileURLToPath(new URL('../../', import.meta.url));
 const pages = [
   ...['cluster', 'security', 'monitoring', 'recovery', 'key-value'].map((page) => `guides/${page}`),
   'reference/limits',
+  'guides/production',
+  ...['cluster', 'security', 'monitoring'].map((page) => `reference/${page}`),
 ];
 const manual = pages.map((page) => readFileSync(`${root}docs/${page}.md`, 'utf8')).join('\n');
 
@@ -31,6 +33,20 @@ it('has the right status for each curl command', async () => {
     const code = execFileSync('sh', ['-c', command], { cwd: root, encoding: 'utf8' });
     expect(code, line).toBe(status);
   }
+});
+
+it('prints the status that the guide on monitoring shows', async () => {
+  const cluster = await Cluster.start();
+  const guide = readFileSync(`${root}docs/guides/monitoring.md`, 'utf8');
+  const [, command = '', shown = ''] =
+    /```sh\nrxraft (.*)\n```\s+```text\n([^`]*)/.exec(guide) ?? [];
+  const args = command.replace('127.0.0.1:7101', cluster.nodes[0] ?? '').split(' ');
+  const formOf = (text: string): string =>
+    text.replace(/leader|follower|\d\d+|(?<= {2})\d/g, '_').replace(/ +/g, ' ');
+  // On a busy machine, the status may first report a slow disk.
+  await expect
+    .poll(async () => formOf((await new Run(args).ended).stdout.toString()))
+    .toBe(formOf(shown));
 });
 
 it('backs up, verifies, restores and recovers with the commands as they are written', async () => {

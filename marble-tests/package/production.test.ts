@@ -1,4 +1,4 @@
-/** Runs the program of docs/guides/production.md on a real node, with a mock of an object store. */
+/** Runs the program of docs/reference/cluster.md on a real node, with a mock of an object store. */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -36,10 +36,14 @@ const bucket = createServer((request, response) => {
 }).listen(0, '127.0.0.1');
 await once(bucket, 'listening');
 
-const page = new Snippets('docs/guides/production.md', 'production');
+const page = new Snippets(['docs/reference/cluster.md', 'docs/guides/production.md'], 'production');
 page.write(
-  `export const bucketUrl = 'http://127.0.0.1:${(bucket.address() as AddressInfo).port}';
-   export const [accessKeyId, secretAccessKey, region] = ['test', 'test', 'local'];`,
+  `import { defineApp } from 'rxraft/app';
+   import { z } from 'zod';
+   export const bucketUrl = 'http://127.0.0.1:${(bucket.address() as AddressInfo).port}';
+   export const [accessKeyId, secretAccessKey, region] = ['test', 'test', 'local'];
+   export const shop = defineApp({ user: z.string(), tables: {} }).app({});
+   export const userOf = (cookie?: string) => cookie ?? null;`,
   'your-code',
 );
 
@@ -48,6 +52,7 @@ afterAll(() => {
   page.remove();
 });
 
+// cluster/production.test.ts runs the program of the guide.
 it('compiles', () => {
   expect(page.compileErrors()).toEqual([]);
 });

@@ -9,7 +9,7 @@ import { Snippets } from '../snippets.js';
 it.each([
   'README.md',
   'docs/guides/rooms.md',
-  'docs/guides/security.md',
+  'docs/reference/security.md',
   'docs/guides/marble-tests.md',
 ])('the programs of %s compile', (file) => {
   const page = new Snippets(file, 'readme');
