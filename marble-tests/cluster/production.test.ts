@@ -26,7 +26,8 @@ it('starts a cluster with certificates, an archive and recordings, and stops it'
   page.compile(
     `import { defineApp, table } from 'rxraft/app';
      import { z } from 'zod';
-     export const shop = defineApp({ user: z.string(), tables: { orders: table(z.int()) } }).app({});
+     const { app } = defineApp({ user: z.string(), tables: { orders: table(z.int()) } });
+     export const shop = app({});
      export const userOf = () => null;`,
     'your-code',
   );

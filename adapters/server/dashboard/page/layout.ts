@@ -98,6 +98,7 @@ function headline(player: LivePlayer, reports: NodeReport[], verdict: string): T
   const { state, detail } = headlineOf(verdict);
   const isCalm = /^(Healthy|The cluster works, and)/.test(state);
   const text = html`<strong class=${isCalm ? '' : 'alarm'}>${state}</strong>`;
+  // It shares a line with the leader, so that a short advice does not move the buttons below.
   const advice = detail === '' ? nothing : html`<span class="detail alarm">${detail}</span>`;
   return html`${text} ${advice} ${leader === undefined ? nothing : leads}${count}`;
 }
