@@ -73,8 +73,8 @@ describe('a bundle for browsers', () => {
 });
 
 describe('a page with a room', () => {
-  const readme = readFileSync(`${root}/README.md`, 'utf8');
-  const [, page = ''] = /```ts\n(import { switchMap[^]*?)```/.exec(readme) ?? [];
+  const guide = readFileSync(`${root}/docs/guides/rooms.md`, 'utf8');
+  const [, page = ''] = /```ts\n(import { switchMap, take }[^]*?)```/.exec(guide) ?? [];
 
   let gzipBytes = 0;
   let bytesByFile: Metafile['outputs'][string]['inputs'] = {};

@@ -61,8 +61,7 @@ it.each(manual.filter((page) => page.startsWith('docs/guides/')))(
   '%s names no earlier release',
   (page) => {
     const prose = read(page).replace(/^```[^]*?^```/gm, '');
-    const release =
-      /\b(?:of|in|from|since|to|release) 0\.[1-5](?![\d.]\d|\d| (?:m?s|seconds))|(?:earlier|older) release/gi;
+    const release = /(?<![\d.])0\.[1-5](?!\.?\d| (?:m?s|seconds))|(?:earlier|older) release/gi;
     expect(prose.match(release)).toBeNull();
   },
 );

@@ -47,7 +47,7 @@ export interface CommonOptions {
   readonly limits?: Partial<StateMachineLimits>;
   /**
    * How long a request waits for a leader, with all its tries, in milliseconds, from 0 to 2^31 - 1.
-   * Default 5,000. In an app, it also limits the wait behind other commands, by default to 30,000.
+   * Default 5,000. In an app, a value that you give also limits the wait behind other commands.
    */
   readonly timeoutMs?: number;
   /**

@@ -35,8 +35,8 @@ afterAll(async () => {
   await cleanUp();
 });
 
-it('has seventeen programs that compile', () => {
-  expect(guide.programs).toHaveLength(17);
+it('has sixteen programs that compile', () => {
+  expect(guide.programs).toHaveLength(16);
   expect(guide.compileErrors()).toEqual([]);
 });
 

@@ -14,7 +14,8 @@ import { fakeLocks } from '../storage/fake-locks.js';
 import { sums } from './group.js';
 
 const page = new Snippets('docs/guides/rooms.md', 'rooms');
-const [entering = '', narrating = '', ofRoom = ''] = page.programs;
+// browser/room-guide.test.ts runs the second program.
+const [entering = '', , narrating = '', ofRoom = ''] = page.programs;
 
 afterAll(() => page.remove());
 

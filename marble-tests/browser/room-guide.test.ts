@@ -1,4 +1,4 @@
-/** The room of the README in real pages, with `rxraft relay` on another port than the page. */
+/** The whole page of the guide to rooms, with `rxraft relay` on another port than the page. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -26,8 +26,8 @@ beforeAll(async () => {
 });
 
 beforeAll(async () => {
-  const { programs } = new Snippets('README.md', 'readme-room');
-  const program = programs.find((each) => each.includes('room(')) ?? '';
+  const { programs } = new Snippets('docs/guides/rooms.md', 'room-guide');
+  const program = programs.find((each) => each.includes('location.search')) ?? '';
   const contents = program.replace('127.0.0.1:8081', relayAddress);
   const stdin = { contents, resolveDir: root, loader: 'ts' } as const;
   const { outputFiles } = await build({ stdin, bundle: true, write: false, format: 'esm' });
