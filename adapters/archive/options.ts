@@ -3,14 +3,29 @@ import { resolve, sep } from 'node:path';
 import { ConfigError } from '../../lib/config.js';
 
 /**
- * Keeps every write, so that `rxraft export --from FOLDER --at TIME` can read any past moment.
+ * Saves every write in a folder, so that `rxraft export --from FOLDER --at TIME` can read any past
+ * moment. The node adds its new writes each second. If the folder is slow, full or missing, the
+ * node keeps serving, and warns. Give the option to at least two nodes.
  *
- *     startApp(app, { archive: { folder: '/backup/shop', keepDays: 7 } });
+ * @example
+ * ```ts
+ * import { startApp } from 'rxraft/app/node';
+ *
+ * declare const shop: Parameters<typeof startApp>[0];
+ *
+ * startApp(shop, { archive: { folder: '/backup/shop', keepDays: 7 } });
+ * ```
  */
 export interface ArchiveOptions {
-  /** Keep it private: it has secrets and deleted data. Nodes may share it. */
+  /**
+   * A folder outside of the node's data folder, best on another disk. The node creates it, and
+   * several nodes may share it. Keep it private: it has secrets and deleted data, unencrypted.
+   */
   readonly folder: string;
-  /** How far back every moment can be read. Default 7. */
+  /**
+   * For how many days back every moment can be read. Fractions are allowed. Deleted data stays up
+   * to a day longer, and longer still on a node that gets no writes. Default 7.
+   */
   readonly keepDays?: number | undefined;
 }
 

@@ -25,10 +25,36 @@ import type { NewClusterFlags } from './restore/new-cluster.js';
 import { describe, nameOf, stepsOfApp, stepsOfStore } from './restore/new-cluster.js';
 import type { RestoreFlags } from './restore/restore.js';
 
+const backupHelp = `
+The file appears only when it is complete. A pipe may get a part of a failed
+backup, so let the shell report the failure:
+  $ set -o pipefail; rxraft backup - | gzip > monday.gz
+
+A backup is not encrypted, and has all secrets. Keep it private.
+`;
+
+const restoreHelp = `
+It prints how to start the node and add others. If it is interrupted, run it
+again. Only an app can be held: without a hold, the timers and tasks that are
+due in the restored data run as soon as you start the app.
+
+For --after-index, see "Revisions after a restore" in docs/reference/archive.md.
+`;
+
+const recoverHelp = `
+Stop the remaining nodes, and run this on each. It shows the last log entry of
+the folder, and asks before it changes anything. Confirm only on the node with
+the highest term, and among equal terms, the highest index.
+
+For an app, answer no, and give that folder to rxraft restore --hold instead,
+so that no task runs again before you have checked it.
+`;
+
 export function addBackupCommands(program: Command): void {
   client(program, 'backup', 'Write all data of the cluster to a file, while it runs.')
-    .argument('<file>', '- is standard output')
+    .argument('<file>', 'the file to write; - is standard output')
     .option('--force', 'replace an existing file')
+    .addHelpText('after', backupHelp)
     .action(async (path: string, flags: ClientFlags & { readonly force?: true }) => {
       const isOutput = isStandardOutput(path);
       if (isOutput && process.stdout.isTTY) {
@@ -65,13 +91,15 @@ export function addBackupCommands(program: Command): void {
     .requiredOption('--id <id>', 'id of the new node')
     .option('--at <moment>', atHelp, parseMoment)
     .option('--hold', 'run no timer, task or cron until rxraft resume (default with --at)')
-    .option('--no-hold', 'run them from the start')
+    .option('--no-hold', 'run timers, tasks and crons from the start')
+    .addHelpText('after', restoreHelp)
     .action(async (path: string, flags: RestoreFlags) => {
       const { restore } = await import('./restore/restore.js');
       await restore(path, flags);
     });
   newCluster(program, 'recover', 'After the loss of a majority: start over from one node.')
-    .option('--yes', 'do not ask')
+    .option('--yes', 'do not ask for a confirmation')
+    .addHelpText('after', recoverHelp)
     .action(async (flags: NewClusterFlags & { readonly yes?: true }) => {
       await interruptible((signal) => recover(flags, flags.yes === true, signal));
     });

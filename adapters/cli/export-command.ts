@@ -1,4 +1,4 @@
-/** The command `export`: writes keys as JSON Lines, page by page. */
+/** The command `export`: writes keys as JSON Lines, in batches. */
 import type { Command } from 'commander';
 import { exportRecords } from './app/export.js';
 import { rawHelp } from './app/find-app.js';
@@ -15,17 +15,19 @@ import type { KeyReader } from './store.js';
 import { jsonKey, keyCount, pagesOf } from './store.js';
 
 const help = `
-It reads page by page, so under writes it does not show
-one moment of the store. A backup does.
-
-The records of an app are of one revision. For one table:
+For an app, the export shows one moment, and has no timers.
+To export only one table, name it before the file:
   $ rxraft export cards cards.jsonl
 
-To bring back the records that a mistake has deleted:
-  $ rxraft export cards --from /backup/shop \\
-    --at 2027-03-01T14:01Z | rxraft import --missing
+For a key-value store, the export has keys, values and expiry. It reads
+in batches, so under writes it does not show one moment. A backup does.
 
-With --from, write a file as ./NAME or NAME.jsonl.
+To bring back deleted records, run rxraft hold, find the revision of the
+deletion with rxraft history, and give that revision minus 1:
+  $ rxraft export cards --from /backup/shop --at 5734399 |
+      rxraft import --missing --triggers writes
+
+With --from, a bare word is a table, so write a file as ./NAME or NAME.jsonl.
 `;
 
 interface ExportFlags extends ReaderFlags {
@@ -36,8 +38,8 @@ interface ExportFlags extends ReaderFlags {
 const tooMany = 'too many arguments: give one file';
 
 export function addExportCommand(program: Command): void {
-  addPastOptions(keyCommand(program, 'export', 'Write keys, values and expiry as JSON Lines.'))
-    .argument('[file]', '- is standard output', '-')
+  addPastOptions(keyCommand(program, 'export', 'Write records or keys as JSON Lines.'))
+    .argument('[file]', 'the file to write; - is standard output', '-')
     .option('--prefix <text>', 'only the keys that begin with this')
     .option('--hex', 'the prefix is given in hexadecimal')
     .option('--sqlite <file>', 'write a new SQLite database instead (needs Node 22.13)')

@@ -13,23 +13,30 @@ import { UsageError } from './input.js';
 import { withStore } from './store.js';
 
 const help = `
-For an app, a line has "table", "key" and "record".
-It needs no "table" if you name that:
-  $ rxraft import cards cards.jsonl
-With --key, it reads plain rows, as JSON Lines, a JSON array or CSV:
-  $ rxraft import cards cards.csv --key id
+The import replaces records and keys that exist, unless you give --missing.
+Those that are not in the file stay.
 
---missing goes on after a refused line. It names such lines, and
-those that differ from the record that exists now.
+For an app, a line has "table", "key" and "record".
+If you name the table before the file, the lines need no "table":
+  $ rxraft import cards cards.jsonl
+
+With --key, the import reads plain rows, as JSON Lines, a JSON array or CSV.
+Each value gets its type from the table's schema, or from --types:
+  $ rxraft import cards cards.csv --key id --types due=ms
+
+The import stops at the first line that is refused. With --missing, it goes
+on, and names such lines and those that differ from the stored record.
 
 --triggers says what the triggers of the tables do:
   all     they run, as for any write. This is the default, for new data
   writes  they write records, but schedule and cancel nothing: for lost records
   none    they do not run: for a copy that includes their results
+
+The exact rules are in docs/reference/import-and-export.md.
 `;
 
 export function addImportCommand(program: Command): void {
-  addRowFlags(keyCommand(program, 'import', 'Put the keys of an export. Other keys stay.'))
+  addRowFlags(keyCommand(program, 'import', 'Write the records or keys of a file.'))
     .argument('[file]', 'lines like {"key":"a","value":"1"}; - is standard input', '-')
     .option('--missing', 'leave existing keys and records as they are')
     .option('--rest <file>', 'with --missing: save the lines that are refused or differ')

@@ -24,10 +24,9 @@ beforeAll(async () => {
 afterAll(() => cleanUp().finally(() => snippets.remove()));
 
 it('runs the commands of the manual', async () => {
-  const page = readFileSync(
-    new URL('../../docs/guides/operating-an-app.md', import.meta.url),
-    'utf8',
-  );
+  const page = ['guides/operating-an-app', 'reference/import-and-export']
+    .map((name) => readFileSync(new URL(`../../docs/${name}.md`, import.meta.url), 'utf8'))
+    .join('\n');
   const blocks = [...page.matchAll(/```sh\n([^`]*)/g)]
     .map(([, block = '']) => block)
     .filter((block) => block.includes('rxraft import'));

@@ -175,7 +175,8 @@ class Machine {
 
 /** Defines a test for each kind of node, with one node and with three. */
 export function testErasure(kinds: readonly Kind[], more: { readonly onDisk?: true }): void {
-  const snippets = new Snippets('docs/guides/erasure.md', `erasure-guide-${more.onDisk ?? false}`);
+  const pages = ['docs/guides/erasure.md', 'docs/reference/archive.md'];
+  const snippets = new Snippets(pages, `erasure-guide-${more.onDisk ?? false}`);
   snippets.compile(clockModule, 'clock');
   const file = snippets.compile(nodeProgram, 'node');
   const blocks = Array.from(snippets.text.matchAll(/```sh\n([^`]*)/g), ([, block = '']) => block);

@@ -12,6 +12,7 @@ const root = fileURLToPath(new URL('../../', import.meta.url));
 const pages = [
   ...['cluster', 'security', 'monitoring', 'recovery', 'key-value'].map((page) => `guides/${page}`),
   'reference/limits',
+  'reference/recovery',
 ];
 const manual = pages.map((page) => readFileSync(`${root}docs/${page}.md`, 'utf8')).join('\n');
 

@@ -133,7 +133,8 @@ it('brings back what a migration and its triggers have deleted', async () => {
 });
 
 it('survives the loss of a majority, and of all nodes', async () => {
-  const [restore, , resume, importAll] = blocksOf('All machines are gone');
+  const [restore, , resume] = blocksOf('All machines are gone');
+  const [importAll] = blocksOf('Only an export is left');
   const shop = await Shop.open();
   const { provider, ordered } = shop;
   const drill = await shop.sh(blocksOf('A drill')[0]);
@@ -145,7 +146,7 @@ it('survives the loss of a majority, and of all nodes', async () => {
   const archived = () => shop.sh('rxraft list customers/last --from /backup/shop');
   await until('the archive', async () => (await archived()) !== '');
   await shop.kill(all);
-  expect(await shop.sh(blocksOf('Recover')[1])).toContain('on hold');
+  expect(await shop.sh(blocksOf('A majority is lost')[1])).toContain('on hold');
   for (const id of ['shop', 'b', 'c']) rmSync(`${shop.folder}/var/lib/${id}`, { recursive: true });
   expect(await shop.sh(restore)).toContain('cron digest');
 

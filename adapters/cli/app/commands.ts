@@ -33,7 +33,7 @@ export function addAppCommands(program: Command): void {
   keyCommand(program, 'run', 'Run a command or query of an app.')
     .argument('<name>', 'such as cards.move')
     .argument('[input]', 'JSON, or a plain text; - reads it from standard input')
-    .option('--as <user>', 'the user as JSON; internal ones need none')
+    .option('--as <user>', 'the user as JSON; an internal command or query needs none')
     .option('--file <path>', 'read the input from a file')
     .action(run);
   addWorkCommands(program);

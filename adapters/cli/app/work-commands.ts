@@ -16,6 +16,24 @@ interface CancelFlags extends ClientFlags {
   readonly all?: true;
 }
 
+const holdHelp = `
+The hold lasts until rxraft resume. Running tasks are aborted, and run again
+after it. Commands, queries, triggers and migrations go on.
+`;
+
+const cancelHelp = `
+--all also removes the work that real users have caused, so save it first:
+  $ rxraft export '$timers/refund/' refunds.jsonl && rxraft cancel --all refund
+
+--all leaves crons, and counts them. It works in batches, so it can miss a
+timer that is set meanwhile. If it is interrupted, repeat only the cancel.
+`;
+
+const skipHelp = `
+For a cron that the app declares, give '$cron/NAME'.
+For a cron that a command has started with schedule, give NAME/KEY.
+`;
+
 export function addWorkCommands(program: Command): void {
   const timerCommand = (type: 'retry' | 'cancel' | 'skip', description: string): Command =>
     keyCommand(program, type, description)
@@ -29,14 +47,15 @@ export function addWorkCommands(program: Command): void {
           ? cancelAll(key, flags)
           : applyEdit({ type, table: timersTable, key }, flags);
       });
-  client(program, 'hold', 'Let no further timer, task or cron of an app begin.').action(hold);
+  client(program, 'hold', 'Let no further timer, task or cron of an app begin.')
+    .addHelpText('after', holdHelp)
+    .action(hold);
   client(program, 'resume', 'End the hold of an app: run its timers.').action(resume);
   timerCommand('retry', 'Run a timer or a failed task of an app now.');
-  timerCommand('cancel', 'Remove a timer or a failed task of an app.').option(
-    '--all',
-    'give only NAME: remove each pending or failed one',
-  );
-  timerCommand('skip', 'Skip the firings of a cron that are due.');
+  timerCommand('cancel', 'Remove a timer or a failed task of an app.')
+    .option('--all', 'give only NAME: remove each pending or failed one')
+    .addHelpText('after', cancelHelp);
+  timerCommand('skip', 'Skip the firings of a cron that are due.').addHelpText('after', skipHelp);
 }
 
 async function hold(flags: ClientFlags): Promise<void> {

@@ -28,10 +28,20 @@ export function addRowFlags(command: Command): Command {
     .option('--types <column=type,…>', columnTypes.join(', '), typesOf)
     .option('--rename <column=field,…>', 'store columns under other names', pairsOf)
     .option('--ignore <columns>', 'leave these columns out', namesOf)
-    .option('--zone <offset>', 'of times that have none: UTC, or as +01:00', zoneOf)
-    .addOption(new Option('--decimal <mark>', 'of numbers in CSV').choices(['.', ',']))
-    .option('--null <text>', 'stands for no value in CSV')
-    .option('--encoding <name>', 'of rows that are not Unicode, as windows-1252', encodingOf);
+    .option(
+      '--zone <offset>',
+      'the zone of times that have none: UTC, or an offset such as +01:00',
+      zoneOf,
+    )
+    .addOption(
+      new Option('--decimal <mark>', 'the decimal mark of numbers in CSV').choices(['.', ',']),
+    )
+    .option('--null <text>', 'the text that stands for no value in CSV')
+    .option(
+      '--encoding <name>',
+      'the encoding of a file that is not Unicode, such as windows-1252',
+      encodingOf,
+    );
 }
 
 /** Undefined: the file is an export. Throws a UsageError. */

@@ -40,7 +40,6 @@ const kindHint = '\nIf the old nodes had --on-disk (onDisk), give it to the new 
 
 const heldText = `
 The app is on hold: commands and queries work, but no timer, task or cron runs.
-Each node needs rxraft 0.5 or later, because an older one ignores the hold.
 Start the app, and give these commands its address as --nodes:
 
   rxraft list '$timers/' --values   lists the work
