@@ -15,6 +15,7 @@ const pages = [
   'reference/limits',
   'guides/production',
   ...['cluster', 'security', 'monitoring'].map((page) => `reference/${page}`),
+  'reference/recovery',
 ];
 const manual = pages.map((page) => readFileSync(`${root}docs/${page}.md`, 'utf8')).join('\n');
 
