@@ -282,6 +282,7 @@ it('a command finds the app of its folder, unless a default node answers', async
     return command.getOptionValue('nodes');
   };
   expect([await nodesOf('tables'), await nodesOf('get')]).toEqual([[own.address], [other.address]]);
+  expect(await nodesOf('hold')).toEqual([own.address]);
   await other.stop();
   expect(await nodesOf('get')).toEqual([own.address]);
 });

@@ -20,7 +20,7 @@ export const rawHelp = 'of an app: the stored bytes instead of JSON';
 export const keepUnknownHelp = 'of an app: also store fields that the schema lacks';
 
 const defaultFolder = './data/a';
-const onlyForApps = ['tables', 'run', 'retry', 'cancel', 'skip', 'resume', 'dismiss'];
+const onlyForApps = ['tables', 'run', 'retry', 'cancel', 'skip', 'hold', 'resume', 'dismiss'];
 const probeMs = 1500;
 
 /** Windows can take 2 seconds to refuse a connection. */
