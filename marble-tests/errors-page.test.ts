@@ -13,7 +13,7 @@ const { exports } = JSON.parse(read('package.json')) as {
 
 const errorClassesOf = (module: object): string[] =>
   Object.entries(module)
-    .filter(([, value]) => typeof value === 'function' && value.prototype instanceof Error)
+    .filter(([, value]) => Object.prototype.isPrototypeOf.call(Error, value as object))
     .map(([name]) => name);
 const missing = (names: readonly string[]): string[] =>
   names.filter((name) => !page.includes(`\`${name}\``));

@@ -33,10 +33,7 @@ export interface ChannelNetwork<C, S> extends OperatorFunction<
   NetworkAction<C, S>,
   NetworkInput<C, S>
 > {
-  /**
-   * A `customReplica` forwards requests on these. An operator around the network keeps them by
-   * `Object.assign(pipe(yours, network), network)`.
-   */
+  /** A `customReplica` forwards requests on these. */
   readonly streams?: PeerStreams;
 }
 
