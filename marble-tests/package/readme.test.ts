@@ -10,7 +10,7 @@ it.each([
   'README.md',
   'docs/guides/rooms.md',
   'docs/reference/security.md',
-  'docs/guides/marble-tests.md',
+  'docs/guides/testing.md',
 ])('the programs of %s compile', (file) => {
   const page = new Snippets(file, 'readme');
   const errors = page.compileErrors();

@@ -1,8 +1,8 @@
-/** Runs the tests in docs/guides/marble-tests.md. The package suite compiles them. */
+/** Runs the tests in docs/guides/testing.md. The package suite compiles them. */
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { Snippets } from '../snippets.js';
 
-const page = new Snippets('docs/guides/marble-tests.md', 'testing');
+const page = new Snippets('docs/guides/testing.md', 'testing');
 
 afterAll(() => page.remove());
 
