@@ -35,6 +35,12 @@ describe.each(pages)('%s', (page) => {
     });
     expect(missing.map(([link]) => link)).toEqual([]);
   });
+
+  // These are no links, because the package has the manual but not the tests.
+  it('names tests that exist', () => {
+    const paths = read(page).match(/(?<=`)marble-tests\/[^`]*(?=`)/g) ?? [];
+    expect(paths.filter((path) => !existsSync(join(root, path)))).toEqual([]);
+  });
 });
 
 /** As GitHub links to them. */
@@ -111,11 +117,11 @@ describe('docs/reference/raftbare.md', () => {
     expect(ours.filter((name) => !known.has(name))).toEqual([]);
   });
 
-  it('links each defect to its tests', () => {
+  it('names the tests of each defect', () => {
     const defects = rowsOf(text);
     expect(defects).toHaveLength(21);
-    for (const [number = '', , link = ''] of defects) {
-      const [, file = ''] = /\(\.\.\/\.\.\/(.*)\)/.exec(link) ?? [];
+    for (const [number = '', , cell = ''] of defects) {
+      const [, file = ''] = /`(.*?)`/.exec(cell) ?? [];
       expect(read(file), file).toMatch(new RegExp(`\\b${number}\\b`));
     }
   });

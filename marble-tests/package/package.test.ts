@@ -75,7 +75,7 @@ describe('the package', () => {
     expect(paths.filter((path) => /marble-tests|coverage|\.test\./.test(path))).toEqual([]);
   });
 
-  it('includes the manual and what it links to, except tests, benchmarks and the film', () => {
+  it('includes the manual and all that it links to', () => {
     const targets = paths
       .filter((path) => path.endsWith('.md') || path === 'llms.txt')
       .flatMap((page) => {
@@ -84,9 +84,9 @@ describe('the package', () => {
         return links.map((link) => join(dirname(page), link));
       });
     expect(targets).toContain('examples/monitoring');
-    const missing = targets
-      .filter((target) => !/^(marble-tests|bench|docs\/live\.webp)/.test(target))
-      .filter((target) => !paths.some((path) => `${path}/`.startsWith(join(target, '/'))));
+    const missing = targets.filter(
+      (target) => !paths.some((path) => `${path}/`.startsWith(join(target, '/'))),
+    );
     expect(missing).toEqual([]);
     expect(pack.size).toBeLessThan(10e6);
   });
