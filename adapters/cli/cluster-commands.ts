@@ -47,7 +47,7 @@ export function addClusterCommands(program: Command): void {
   client(
     program,
     'snapshot',
-    'Make all nodes take a snapshot of the store now.',
+    'Make all nodes take a snapshot of their state now.',
     snapshotTimeoutSeconds,
   ).action(async (flags: ClientFlags) => {
     const tls = tlsOf(flags);
