@@ -254,3 +254,11 @@ export function changedArguments(name: string): string {
     'pass a copy'
   );
 }
+
+/** The warning for each snapshot that is left out, because its state can't be encoded. */
+export function warnOfUnsavedState(error: unknown, remedy: string): void {
+  console.warn(
+    `rxraft: the state can't be saved in a snapshot (${errorMessage(error)}). The node goes on, ` +
+      `but its log grows. Keep only plain data, Maps and Sets in the state, or ${remedy}`,
+  );
+}

@@ -61,6 +61,15 @@ export interface FirstWrite {
 }
 
 /**
+ * Tells a store what is committed, so that the next run applies its entries without a leader. A
+ * store puts the function on its recovered `entries`, `raft` passes it on with the first `apply`,
+ * and `loop` calls it. So no operator around the storage can drop it. It is not enumerable.
+ */
+export interface CommitNotes {
+  readonly noteCommitted?: (index: LogIndex) => void;
+}
+
+/**
  * May be lost, repeated, delayed or reordered. The state that a message depends on is already
  * durable.
  */

@@ -50,7 +50,7 @@ export function acknowledgedIndex<C, S>(state: State<C, S>): LogIndex {
 }
 
 /** Marks all writes up to `sequence` as durable. Ignores a sequence that was reported before. */
-export function onPersisted<C, S>(state: State<C, S>, sequence: number): void {
+export function onPersisted<C, S>(state: State<C, S>, sequence: number, skipped?: LogIndex): void {
   ensure(sequence <= state.sequence, () => `write ${sequence} was never issued`);
   if (!(sequence > state.persistedSequence)) return;
   state.persistedSequence = sequence;
@@ -60,7 +60,7 @@ export function onPersisted<C, S>(state: State<C, S>, sequence: number): void {
     if (write.sequence > sequence) break;
     writes.shift();
     state.durableIndex = Math.max(state.durableIndex, write.lastIndex);
-    if (write.snapshot !== null) onSnapshotDurable(state, write.snapshot);
+    if (write.snapshot !== null) onSnapshotDurable(state, write.snapshot, skipped);
   }
   countVotes(state);
   if (state.role === 'leader') advanceCommit(state);

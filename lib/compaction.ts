@@ -108,11 +108,15 @@ function install<C, S>(state: State<C, S>, snapshot: Snapshot<S>): void {
   if (state.members !== log.latestConfig) state.refreshPeers();
 }
 
-/** Compacts the log, or restores an installed snapshot. */
-export function onSnapshotDurable<C, S>(state: State<C, S>, due: DueSnapshot<S>): void {
+/** Compacts the log, or restores an installed snapshot. `skipped`: see `StorageInput`. */
+export function onSnapshotDurable<C, S>(
+  state: State<C, S>,
+  due: DueSnapshot<S>,
+  skipped?: LogIndex,
+): void {
   const { snapshot, installed } = due;
   const { index } = snapshot.position;
-  if (index < state.log.base.index) return;
+  if (index < state.log.base.index || (index === skipped && !installed)) return;
   if (!installed) compactKeepingTail(state, due);
   if (installed) state.restoreDue = snapshot;
   state.snapshot = snapshot;

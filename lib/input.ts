@@ -24,6 +24,11 @@ export type ClockInput =
 export interface StorageInput {
   readonly type: 'persisted';
   readonly sequence: number;
+  /**
+   * The store could not encode the snapshot at this index, and has kept the entries that it covers.
+   * The core then keeps them too. The rest of the write is durable.
+   */
+  readonly skippedSnapshot?: LogIndex;
 }
 
 export type NetworkInput<C = unknown, S = unknown> =

@@ -14,6 +14,7 @@ import { Observable } from 'rxjs';
 import type {
   Action,
   ClockAction,
+  CommitNotes,
   StateMachineAction,
   NetworkAction,
   StorageAction,
@@ -31,9 +32,9 @@ export interface Adapters<C = unknown, S = unknown> {
   readonly stateMachine: OperatorFunction<StateMachineAction<C, S>, StateMachineInput<C, S>>;
 }
 
-/** A storage operator with this function lets the next run apply its entries without a leader. */
-interface CommitNotes {
-  readonly noteCommitted?: (index: number) => void;
+export interface FirstAdapters<C, S> extends Omit<Adapters<C, S>, 'stateMachine'> {
+  /** @deprecated Use `stateMachine`. */
+  readonly machine: Adapters<C, S>['stateMachine'];
 }
 
 export type AdapterName = keyof Adapters;
@@ -65,11 +66,11 @@ export const adapterOf = {
  * core subscribes are kept for it. An error of the core or of an adapter ends the loop with that
  * error and unsubscribes from the others. When the core completes, the actions of each adapter
  * complete, and the loop completes after the last adapter. Unsubscribing stops the node at once, as
- * a crash does.
+ * a crash does. Adapters are plain operators: `pipe(tap(log), storage)` works as `storage` does.
  *
- * A restarted node applies its stored log at once. Downstream, those `apply` actions wait for the
- * first input of the clock, or the first write or message. So they also reach the second subscriber
- * of a shared loop.
+ * A node that restarts from a `diskStore` or an `indexedDbStore` applies its stored log at once.
+ * Downstream, those `apply` actions wait for the first input of the clock, or the first write or
+ * message. So they also reach the second subscriber of a shared loop.
  *
  * A store and a state machine serve one subscription, so make them in `defer` or `usingStore`, and
  * put `retry` after that. If a loop has failed and can't start again, the new error gets the first
@@ -100,8 +101,9 @@ export const adapterOf = {
  */
 export function loop<C, S>(
   core: OperatorFunction<Input<C, S>, Action<C, S>>,
-  adapters: Adapters<C, S>,
+  adapters: Adapters<C, S> | FirstAdapters<C, S>,
 ): Observable<Action<C, S>> {
+  const operators = 'stateMachine' in adapters ? adapters : withStateMachine(adapters);
   let firstError: unknown;
   return new Observable((subscriber) => {
     const outlets = {
@@ -110,7 +112,8 @@ export function loop<C, S>(
       network: new Outlet<NetworkAction<C, S>>(),
       stateMachine: new Outlet<StateMachineAction<C, S>>(),
     };
-    const storage: Adapters<C, S>['storage'] & CommitNotes = adapters.storage;
+    /** A storage operator with a function of its own needs none from the core. */
+    let notes = Object(operators.storage) as CommitNotes;
     let early: Input<C, S>[] = [];
     let inlet: Subscriber<Input<C, S>> | null = null;
     /** The number of streams that have not completed: the core and its adapters. */
@@ -142,7 +145,7 @@ export function loop<C, S>(
 
     const start = (name: AdapterName): void => {
       underway += 1;
-      const adapter = adapters?.[name] as OperatorFunction<Action<C, S>, Input<C, S>>;
+      const adapter = operators[name] as OperatorFunction<Action<C, S>, Input<C, S>>;
       const input$ = checkedOperator(name, adapter)(outlets[name].action$);
       subscriber.add(
         input$.subscribe({
@@ -178,8 +181,11 @@ export function loop<C, S>(
           const name = adapterOf[action.type];
           if (stored !== null && (name === 'storage' || name === 'network')) emitStored();
           if (name !== null) (outlets[name] as Outlet<Action<C, S>>).next(action);
-          // Applied entries are committed, and durable in this store.
-          if (action.type === 'apply') storage.noteCommitted?.(lastPosition(action.entries).index);
+          if (action.type === 'apply') {
+            if (notes.noteCommitted === undefined) notes = action as CommitNotes;
+            // Applied entries are committed, and durable in this store.
+            notes.noteCommitted?.(lastPosition(action.entries).index);
+          }
           if (stored !== null && action.type === 'apply') stored.push(action);
           else subscriber.next(action);
         },
@@ -193,6 +199,11 @@ export function loop<C, S>(
     );
     isStarting = false;
   });
+}
+
+function withStateMachine<C, S>(given: FirstAdapters<C, S>): Adapters<C, S> {
+  const { clock, storage, network, machine } = given;
+  return { clock, storage, network, stateMachine: machine };
 }
 
 /**

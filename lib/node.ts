@@ -204,7 +204,7 @@ export class Node<C = unknown, S = unknown> {
         if (!state.timerDue) onTimedOut(state);
         return;
       case 'persisted':
-        onPersisted(state, input.sequence);
+        onPersisted(state, input.sequence, input.skippedSnapshot);
         return;
       case 'received':
         this.receive(input.message);

@@ -3,7 +3,7 @@
  */
 import type { OperatorFunction, SchedulerLike } from 'rxjs';
 import { Observable, Subscription } from 'rxjs';
-import type { Action, CoreStart } from './action.js';
+import type { Action, CommitNotes, CoreStart } from './action.js';
 import type { RaftConfig } from './config.js';
 import { emptyEntries } from './entries.js';
 import type { Input } from './input.js';
@@ -64,6 +64,7 @@ export function raft<C = unknown, S = unknown>(
         votedFor: node.votedFor,
         entries: config.entries ?? emptyEntries(node.log.snapshotPosition),
       };
+      let { noteCommitted } = start.entries as CommitNotes;
       let step = Subscription.EMPTY;
       let waiting: Input<C, S>[] = [];
       let isRunning = true;
@@ -80,6 +81,9 @@ export function raft<C = unknown, S = unknown>(
           if (start !== null && action.type === 'persist') {
             Object.defineProperty(action, 'startedFrom', { value: start });
             start = null;
+          } else if (noteCommitted !== undefined && action.type === 'apply') {
+            Object.defineProperty(action, 'noteCommitted', { value: noteCommitted });
+            noteCommitted = undefined;
           }
           subscriber.next(action);
         }

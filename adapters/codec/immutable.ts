@@ -31,6 +31,11 @@ export function immutableTypeOf(value: object): ImmutableType | null {
   throw refusal(`an immutable ${type} can change its order at a restart: use an Ordered${type}`);
 }
 
+/** Any collection or record of the package, with or without an order. */
+export function isImmutable(value: object): boolean {
+  return has(value, 'ITERABLE') || has(value, 'RECORD');
+}
+
 /** An immutable collection in a plain value, at any depth, or null. */
 export function findImmutable(value: unknown): ImmutableCollection | null {
   if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return null;

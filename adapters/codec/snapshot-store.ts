@@ -7,14 +7,19 @@
  */
 import { crc32 } from './checksum.js';
 import { joinBytes } from './containers.js';
-import { decodePieces, encodePieces } from './pieces.js';
+import type { ImmutableCollection } from './immutable.js';
+import { encodePieces, PiecesDecoder } from './pieces.js';
+import { stateCodec } from './state-codec.js';
 import type { Codec } from './values.js';
 import { DecodeError } from './values.js';
 
 /** Keep pieces below 4 MiB: each is sent to other nodes in one frame. */
 export interface SnapshotStore<S> {
-  /** Begins a snapshot. Several may be written at the same time. */
-  create(): SnapshotWriter<S>;
+  /**
+   * Begins a snapshot. Several may be written at the same time. `digest`: that of the snapshot, if
+   * it comes from another node.
+   */
+  create(digest?: string): SnapshotWriter<S>;
   /**
    * Yields the pieces in order, starting with number `from`. Default 0. A store on disk throws a
    * StoreError: 'damaged' if a checksum is wrong, 'missing' if the snapshot does not exist.
@@ -52,14 +57,64 @@ export async function writeSnapshot<S>(
   }
 }
 
-/** `save` and `load` for a state machine whose state is a plain value, never changed in place. */
+/**
+ * `save` and `load` for a state machine with a large state, which it never changes in place. They
+ * write the state to a file of `diskStore` in pieces, while commands go on. Only `websocketNetwork`
+ * can send such a file.
+ */
 export function saveAndLoad<State, S>(
   store: SnapshotStore<S>,
 ): { readonly save: (state: State) => Promise<S>; readonly load: (snapshot: S) => Promise<State> } {
-  return {
-    save: (state) => writeSnapshot(encodePieces(state), store),
-    load: (snapshot) => decodePieces(store.read(snapshot)),
+  const functions = inPieces<State, S>(store, () => null);
+  for (const each of [functions.save, functions.load]) {
+    Object.defineProperty(each, '$store', { value: store });
+  }
+  return functions;
+}
+
+/** The store, if these are the two functions of `saveAndLoad`. */
+export function storeOfSaveAndLoad<S>(save: unknown, load: unknown): SnapshotStore<S> | undefined {
+  const [one, other] = [save, load].map((each) => (Object(each) as { $store?: unknown }).$store);
+  return one === other ? (one as SnapshotStore<S> | undefined) : undefined;
+}
+
+/** `saveAndLoad` for a state that may have collections of `immutable`. */
+export function inPieces<State, S>(
+  store: SnapshotStore<S>,
+  immutable: () => ImmutableCollection | null,
+): ReturnType<typeof saveAndLoad<State, S>> {
+  const load = async (snapshot: S): Promise<State> => {
+    // Frozen, the state would refuse a change in place on this node only.
+    const decoder = new PiecesDecoder<State>({ immutable: immutable() }, false);
+    for await (const piece of store.read(snapshot)) decoder.add(piece);
+    return decoder.end();
   };
+  const write = (state: State): Promise<S> =>
+    writeSnapshot(encodePieces(state, { immutable: immutable() }), store);
+  const writeAndRead = async (state: State): Promise<S> => {
+    try {
+      const snapshot = await write(state);
+      await load(snapshot);
+      return snapshot;
+    } catch (cause) {
+      const text = 'encodedSnapshots takes the state itself: leave out saveAndLoad';
+      throw new TypeError(text, { cause });
+    }
+  };
+  return { save: '$joinsPieces' in store ? writeAndRead : write, load };
+}
+
+/** Whether the data of a snapshot is the name of a file of `diskStore`. */
+export function isSnapshotFile(
+  data: unknown,
+): data is { readonly digest: string; readonly pieces: number; readonly bytes: number } {
+  const { digest, pieces, bytes } = Object(data) as Record<string, unknown>;
+  const isDigest = typeof digest === 'string' && isFileDigest(digest);
+  return isDigest && typeof pieces === 'number' && typeof bytes === 'number';
+}
+
+export function isFileDigest(digest: string): boolean {
+  return /^[0-9a-f]{64}$/.test(digest);
 }
 
 const lengthBytes = 4;
@@ -102,23 +157,29 @@ const chunkBytes = 256 << 10;
 
 /** `S` is the data itself. The codec encodes it as a whole for each transfer to another node. */
 export function encodedSnapshots<S>(codec: Codec<S>): SnapshotStore<S> {
-  return {
+  const states = stateCodec(codec);
+  const store: SnapshotStore<S> = {
     create: () => {
       const parts: Uint8Array[] = [];
       return collector(
         parts,
         (piece) => parts.push(new Uint8Array(piece)),
-        (all) => codec.decode(joinBytes(all)),
+        (all) => states.decode(joinBytes(all)),
       );
     },
     async *read(snapshot, from = 0) {
-      const bytes = codec.encode(snapshot);
-      for (let at = from * chunkBytes; at < bytes.length; at += chunkBytes) {
-        yield bytes.subarray(at, at + chunkBytes);
-      }
+      yield* chunksOf(states.encode(snapshot), from);
     },
-    describe: (snapshot) => describeBytes(codec.encode(snapshot)),
+    describe: (snapshot) => describeBytes(states.encode(snapshot)),
   };
+  // `read` yields other pieces than were written, so `saveAndLoad` checks that it can load them.
+  return Object.defineProperty(store, '$joinsPieces', { value: true });
+}
+
+export function* chunksOf(bytes: Uint8Array, from = 0): Generator<Uint8Array> {
+  for (let at = from * chunkBytes; at < bytes.length; at += chunkBytes) {
+    yield bytes.subarray(at, at + chunkBytes);
+  }
 }
 
 function describeBytes(bytes: Uint8Array): { digest: string; bytes: number } {

@@ -61,6 +61,9 @@ export interface ValueCodecOptions {
  * strings, Uint8Arrays, valid Dates, arrays and plain objects of them. `encode` throws a TypeError
  * for anything else, for a lone surrogate and for a key `__proto__`. -0 becomes 0, and an object
  * without a prototype gets `Object.prototype`.
+ *
+ * As the option `snapshots` of a store or a network, it takes each state that `replica()` takes:
+ * also Maps, Sets, and the ordered collections of `immutable` in the state of a `stateMachine`.
  */
 export function valueCodec<T>(options: ValueCodecOptions = {}): Codec<T> {
   const { depth = 64, bytes: limit = 64 << 20 } = options;
@@ -82,7 +85,13 @@ export function valueCodec<T>(options: ValueCodecOptions = {}): Codec<T> {
     heapBytes: (bytes) => heapBytesOf(bytes, { depth }),
   };
   valueCodecs.add(codec);
-  return codec;
+  return Object.defineProperty(codec, '$options', { value: { ...options } });
+}
+
+/** The options with which `valueCodec` has made this codec. Undefined for any other codec. */
+export function optionsOfValueCodec(codec: object | undefined): ValueCodecOptions | undefined {
+  const { $options } = Object(codec) as { readonly $options?: ValueCodecOptions };
+  return Object.hasOwn(Object(codec) as object, '$options') ? $options : undefined;
 }
 
 /** Whether the codec is known to return new bytes, which need no further copy. */

@@ -6,7 +6,7 @@ import type { Receiver } from '../clock/virtual-time.js';
 import { converting, observablePromise, promiseOf } from '../clock/virtual-time.js';
 import { textCodec } from '../codec/values.js';
 import { errorMessage, LeaseEnded, NotApplied, OutcomeUnknown } from '../errors.js';
-import { atTheCall } from '../replica/requests/at-the-call.js';
+import { atTheCall } from '../state-machine/at-the-call.js';
 import type {
   Condition,
   KeyChange,

@@ -25,6 +25,7 @@ import type { NetworkAction } from '../../lib/action.js';
 import type { NetworkInput } from '../../lib/input.js';
 import type { NodeId } from '../../lib/position.js';
 import { dropAfterDiagram } from '../clock/diagram-end.js';
+import { sealedIfOffered } from '../codec/sealed-state.js';
 import { type InstallSnapshot, transfers } from './network.js';
 
 /** What one node sends to another, as the input that the receiver will get. */
@@ -110,7 +111,8 @@ export function memoryNetwork<C = unknown, S = unknown>(
         )
         .subscribe({ error: fail });
       dropAfterDiagram(messages);
-      const sent$ = transfers(install$, ({ to, term, snapshot }) => {
+      const sent$ = transfers(install$, ({ to, term, snapshot: own }) => {
+        const snapshot = { ...own, data: sealedIfOffered(own.data) };
         const input = { type: 'snapshotReceived', from: id, term, snapshot } as const;
         return carry(of(packetOf<C, S>(id, to, input)), id, to);
       });

@@ -6,7 +6,7 @@ import type { RpcClientOptions } from '../rpc/client.js';
 import { webDialer } from '../rpc/connection.js';
 import { failureError, isFailure } from '../rpc/protocol.js';
 import { ClusterClient, encoded } from '../replica/cluster-client.js';
-import { atTheCall } from '../replica/requests/at-the-call.js';
+import { atTheCall } from '../state-machine/at-the-call.js';
 import { validateRequestId } from '../replica/requests/command-log.js';
 import type { ReplicaCodecs } from './codecs.js';
 import { codecsOf } from './codecs.js';

@@ -3,7 +3,7 @@ import { BehaviorSubject, defer, filter, map, merge } from 'rxjs';
 import { converting, promiseOf } from '../clock/virtual-time.js';
 import { NotApplied } from '../errors.js';
 import { encoded } from '../replica/cluster-client.js';
-import { atTheCall } from '../replica/requests/at-the-call.js';
+import { atTheCall } from '../state-machine/at-the-call.js';
 import type { StartedNode } from '../replica/replica-node.js';
 import type { ReducerMachine } from './machine.js';
 import { validateRequestId } from '../replica/requests/command-log.js';

@@ -1,6 +1,6 @@
 /** A reducer on a store and a network of the user. */
 import type { Observable } from 'rxjs';
-import { filter, map, merge, take } from 'rxjs';
+import { filter, map, merge, noop, take } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
 import { warnOfPromise } from '../clock/diagram-promises.js';
 import type { CustomNodeOptions } from '../replica/custom-node.js';
@@ -34,10 +34,6 @@ export function startCustomReplica<State, Command, Result>(
   }
   warnOfPromise(store, 'the option store', 'pass a memoryStore()');
   const machine = reducerMachine(options, null, Kind);
-  const readable = (opened: Store<Uint8Array, Uint8Array>): typeof opened => ({
-    ...opened,
-    recovered: withInlineSnapshot(opened.recovered),
-  });
   const started = startCustomNode({
     ...options,
     machine,
@@ -46,6 +42,17 @@ export function startCustomReplica<State, Command, Result>(
   });
   // A spread would read `state` once, instead of copying its getter.
   return Object.assign(replicaOn(started, machine), { requests: started.requests });
+}
+
+/** Closes a store that has the data of a `stateMachine` or a `replica()`, and throws a ConfigError. */
+function readable(store: Store<Uint8Array, Uint8Array>): typeof store {
+  const { recovered } = store;
+  const data = [recovered.snapshot?.data, recovered.entries?.commands?.find(Boolean)];
+  if (data.every((each) => each === undefined || ArrayBuffer.isView(each))) {
+    return { ...store, recovered: withInlineSnapshot(recovered) };
+  }
+  store.close().catch(noop);
+  throw new ConfigError('store', 'it has the data of another kind of node: use a new store');
 }
 
 function faultsOf({ id, action$, tracker }: NodeView): Observable<string> {

@@ -25,5 +25,5 @@ export { sumOfFigures } from './procedure-figures.js';
 export { Pace } from './file/pace.js';
 export type { StateFile } from './file/state-file.js';
 export { FileFault } from './file/state-file.js';
-export type { AtTheCall } from './requests/at-the-call.js';
-export { atTheCall } from './requests/at-the-call.js';
+export type { AtTheCall } from '../state-machine/at-the-call.js';
+export { atTheCall } from '../state-machine/at-the-call.js';

@@ -1,7 +1,7 @@
 /** A node: the consensus core in a loop with four adapters, and its duties alongside. */
 import type { Observable } from 'rxjs';
 import { delayWhen, EMPTY, identity, mergeWith, pipe, race, Subject, takeUntil, tap } from 'rxjs';
-import type { Action } from '../../lib/action.js';
+import type { Action, CommitNotes } from '../../lib/action.js';
 import type { Priority } from '../../lib/config.js';
 import type { Input } from '../../lib/input.js';
 import type { Adapters } from '../../lib/loop.js';
@@ -44,6 +44,9 @@ export interface RunningNode {
   readonly snapshots: Pick<Snapshots<unknown, unknown>, 'take'>;
   readonly filed: Pick<FiledState<unknown>, 'finish'> | undefined;
 }
+
+/** `progress$` notes an index when its commands have run. The loop would do so before that. */
+const notedWhenApplied: CommitNotes = { noteCommitted: () => undefined };
 
 export function buildNode<S>(
   parts: NodeParts,
@@ -106,13 +109,14 @@ export function buildNode<S>(
     }),
     core,
   );
+  const writing = options.scheduler === null ? storage : holdCommandsDuring(storage, node);
   const run$ = loop(consensus, {
     // A node that still loads its state must not lead: commands and reads would wait for it.
     clock: pipe(
       patience.around(parts.clock),
       delayWhen(() => race(saved.ready$, stop$)),
     ),
-    storage: options.scheduler === null ? storage : holdCommandsDuring(storage, node),
+    storage: Object.assign(writing, notedWhenApplied),
     network: pipe(sending, rescueState(snapshots, saved, upkeep)),
     stateMachine: adapter,
   }).pipe(

@@ -15,7 +15,12 @@ import type { Snapshot } from '../../lib/snapshot.js';
 import { ContextScheduler } from '../clock/start-context.js';
 import { currentScheduler } from '../clock/turn-scheduler.js';
 import { isPromise } from '../codec/realms.js';
-import { CommandFailed, OutcomeUnknown, ReducerVersionError } from '../errors.js';
+import {
+  CommandFailed,
+  OutcomeUnknown,
+  ReducerVersionError,
+  warnOfUnsavedState,
+} from '../errors.js';
 import type { StateMachineSettings } from './options.js';
 import { byteLength, requireOutcome } from './options.js';
 import type { Requests } from './requests.js';
@@ -43,6 +48,10 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
   private isSaving = false;
   private isSnapshotPostponed = false;
   private isLoading = false;
+  /** The state has commands that `applied` does not count yet. */
+  private isWithinEntry = false;
+  /** What waits until `state$` has the entries that are being applied. Null if there are none. */
+  private afterEntries: (() => void)[] | null = null;
   private lastSnapshotBytes = 0;
   private restoredIndex: LogIndex = 0;
   private readonly eventLoop = new ContextScheduler(currentScheduler());
@@ -69,6 +78,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
     this.subscriber = subscriber;
     const end = (): void => {
       this.subscriber = null;
+      this.endEntries();
       this.requests.end();
       this.state$.complete();
       this.applied$.complete();
@@ -92,6 +102,18 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
   takeSnapshot(): LogIndex {
     if (this.subscriber !== null) this.attempt(() => this.snapshot());
     return this.applied.index;
+  }
+
+  /** Runs a step when the state has each command that has a result. */
+  whenApplied(step: () => void): void {
+    if (this.afterEntries === null) step();
+    else this.afterEntries.push(step);
+  }
+
+  private endEntries(): void {
+    const steps = this.afterEntries ?? [];
+    this.afterEntries = null;
+    for (const step of steps) step();
   }
 
   /** Runs a step. If it throws, the node ends with that error. */
@@ -147,6 +169,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
       () => `entries after ${format(entries.prevPosition)} do not follow ${format(this.applied)}`,
     );
     this.entriesSinceSnapshot += entries.length;
+    this.afterEntries = [];
     this.applyEntries(positionedEntries(entries), false);
   }
 
@@ -173,6 +196,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
     check?.onApplied(this.applied.index);
     if (changed) this.state$.next(this.state);
     this.applied$.next(this.applied.index);
+    this.endEntries();
     if (this.isSnapshotPostponed || this.snapshotIsDue()) this.snapshot();
   }
 
@@ -183,10 +207,12 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
     const pending = proposal?.type === 'batch' ? proposal.pending : [];
     let offset = 0;
     try {
+      this.isWithinEntry = true;
       for (const command of commands) {
         this.applyCommand(command, position, offset, pending[offset]);
         offset += 1;
       }
+      this.isWithinEntry = false;
     } catch (error) {
       const ended = new OutcomeUnknown('the node ended before it applied the command');
       for (const request of pending.slice(offset)) request.reject(ended);
@@ -317,7 +343,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
   /** Takes one snapshot at a time. Entries applied meanwhile count towards the next one. */
   private snapshot(): void {
     const { check } = this.settings;
-    this.isSnapshotPostponed = check?.isPending === true;
+    this.isSnapshotPostponed = check?.isPending === true || this.isWithinEntry;
     if (this.isSaving || this.isSnapshotPostponed) return;
     this.entriesSinceSnapshot = this.commandsSinceSnapshot = this.bytesSinceSnapshot = 0;
     this.snapshotAt = this.now();
@@ -328,12 +354,29 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
       this.lastSnapshotBytes = this.settings.sizeOfSnapshot(data);
       this.subscriber?.next({ type: 'snapshotTaken', index, data });
     };
+    const onFailed = (error: unknown): void => {
+      // All nodes reach this state, and reach it again at each start.
+      if (!isUnsavable(error)) return this.subscriber?.error(error);
+      warnOfUnsavedState(error, 'give stateMachine a save and a load for it');
+      onSaved(undefined);
+    };
     this.isSaving = true;
     check?.onSnapshot(index);
-    const saved = this.settings.save(this.state);
+    let saved: ReturnType<typeof this.settings.save>;
+    try {
+      saved = this.settings.save(this.state);
+    } catch (error) {
+      return onFailed(error);
+    }
     if (!isPromise(saved)) return onSaved(saved);
-    saved.then(onSaved, (error: unknown) => this.subscriber?.error(error));
+    saved.then(onSaved, onFailed);
   }
+}
+
+/** The errors of codecs, `JSON.stringify` and `structuredClone`, as opposed to those of I/O. */
+function isUnsavable(error: unknown): boolean {
+  const { name } = Object(error) as Partial<Error>;
+  return name === 'TypeError' || name === 'RangeError' || name === 'DataCloneError';
 }
 
 function format({ term, index }: LogPosition): string {

@@ -5,6 +5,7 @@ import type { LogEntries } from '../../lib/entries.js';
 import type { LogIndex, LogPosition } from '../../lib/position.js';
 import { validateValue, sizeOfValue } from '../codec/values.js';
 import { isBareState } from './outcome.js';
+import { snapshotSettings } from './snapshot-data.js';
 
 /**
  * The position of a command: its log entry, and its offset in the entry, from 0 on, because the
@@ -24,7 +25,8 @@ export const commandsPerEntry = 4096;
  * between nodes. Put times and random values into the command.
  *
  * It may throw to reject a command: the state stays unchanged on all nodes, and `dispatch` rejects
- * with `CommandFailed`. A reducer that changes the state in place must not throw halfway.
+ * with `CommandFailed`. Return a changed copy of the state. A reducer of a `stateMachine` that
+ * changes the state in place needs its own `save` and `load`, and must not throw halfway.
  */
 export type Reducer<State, Command, Result> = (
   state: State,
@@ -106,9 +108,14 @@ export interface StateMachineOptions<
   readonly copyCommands?: boolean;
   /**
    * Convert the state into the data of a snapshot, and back. Give both or none. Later commands must
-   * not change the data. If one throws or rejects, the node ends. If `save` gives undefined, no
-   * snapshot is taken and the log is kept. Commands are applied while `save` works; they wait while
-   * `load` does. Default: the state itself, for reducers that never mutate it.
+   * not change the data. Commands are applied while `save` works; they wait while `load` does.
+   *
+   * If `save` gives undefined, no snapshot is taken and the log is kept. The same holds, with a
+   * warning, if it fails as encoders do: with a TypeError, a RangeError or a DataCloneError. Any
+   * other failure of `save` or `load` ends the node.
+   *
+   * Default: a copy of the state, and a warning if the reducer is seen to change the state in place.
+   * If it never does, `(state) => state` for both saves the copy.
    */
   readonly save?: (state: State) => Data | undefined | Promise<Data | undefined>;
   readonly load?: (data: Data) => State | Promise<State>;
@@ -217,16 +224,13 @@ export function stateMachineSettings<State, Command, Result, Batch, Data>(
     limits.maxBatchCommands = commandsPerEntry - 1;
   }
   return {
-    reducer: options.reducer,
+    ...snapshotSettings(options),
     initialState: options.initialState,
-    // The casts match the defaults of the type parameters: Batch is the list of commands, and Data
-    // is the state.
+    // The casts match the default of the type parameter: Batch is the list of commands.
     pack: options.pack ?? ((commands) => plain(commands) as Batch),
     unpack: options.unpack ?? ((batch) => batch as unknown as readonly Command[]),
     trailerBytes,
     copyCommands: options.copyCommands ?? true,
-    save: options.save ?? ((state) => state as unknown as Data),
-    load: options.load ?? ((data) => data as unknown as State),
     loadEntries: options.loadEntries ?? ((given) => given),
     snapshotEvery: { entries, commands, bytes, ms },
     sizeOfSnapshot: options.sizeOfSnapshot ?? byteLength,

@@ -11,6 +11,8 @@ import type { LogIndex, LogPosition, NodeId } from '../../lib/position.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { promiseOf } from '../clock/virtual-time.js';
 import { AppliedLog } from './applied-log.js';
+import { atTheCall } from './at-the-call.js';
+import { copyCommand } from './copy-command.js';
 import type { Returning, StateMachineOptions } from './options.js';
 import { stateMachineSettings } from './options.js';
 import { Requests } from './requests.js';
@@ -53,10 +55,49 @@ export interface StateMachine<State, Command, Result, Batch = readonly Command[]
    */
   readonly dispatch: (command: Command) => Promise<Result>;
   /**
+   * `dispatch` as a cold Observable: each subscription proposes the command, as it was at the call.
+   * The result follows the `state$` that has the command. Unsubscribing does not undo the command.
+   * It uses no promise, so it runs in a marble diagram.
+   *
+   *     subscription        -^---!
+   *     actions             -----a---      a: apply, with the command
+   *     state$              s----s'--
+   *     dispatch$(command)  -----(r|)      r: the reducer's result
+   *
+   * @example
+   * ```ts
+   * import { concatMap, of } from 'rxjs';
+   * import type { StateMachine } from 'rxraft/state-machine';
+   *
+   * declare const counter: StateMachine<number, number, number>;
+   *
+   * of(1, 2, 3).pipe(concatMap(counter.dispatch$)).subscribe(console.log); // 1, 3, 6
+   * ```
+   */
+  readonly dispatch$: (command: Command) => Observable<Result>;
+  /**
    * A linearizable read: the state contains every command that was acknowledged to any client
    * before the call. Rejects with NotLeader, Overloaded or NotApplied. It is safe to try again.
    */
   readonly read: () => Promise<State>;
+  /**
+   * `read` as a cold Observable: each subscription reads once.
+   *
+   *     subscription        -^---!
+   *     actions             -----r---      r: readReady, when a majority has answered the leader
+   *     read$()             -----(s|)      s: the state
+   *
+   * @example
+   * ```ts
+   * import { retry } from 'rxjs';
+   * import type { StateMachine } from 'rxraft/state-machine';
+   *
+   * declare const counter: StateMachine<number, number, number>;
+   *
+   * counter.read$().pipe(retry({ count: 5, delay: 200 })).subscribe(console.log);
+   * ```
+   */
+  readonly read$: () => Observable<State>;
   /**
    * `dispatch` and `read` without a promise: the receiver gets the outcome in the same turn.
    * `hold` makes larger batches, for example while the disk is busy.
@@ -130,7 +171,7 @@ export interface StateMachine<State, Command, Result, Batch = readonly Command[]
  * const sum$ = loop(core, adapters).pipe(
  *   selectRole(),
  *   filter((role) => role === 'leader'), // only the leader takes commands
- *   switchMap(() => counter.dispatch(2)),
+ *   switchMap(() => counter.dispatch$(2)),
  * );
  * console.log(await firstValueFrom(sum$)); // 42
  * ```
@@ -154,6 +195,18 @@ export function stateMachine<
   const log = new AppliedLog(settings, requests, state$);
   const promised = <T>(start: (receiver: Receiver<T>) => void): Promise<T> =>
     promiseOf(start, settings.scheduler);
+  const observed = <T>(start: (receiver: Receiver<T>) => void): Observable<T> =>
+    new Observable((subscriber) =>
+      start({
+        resolve: (value) =>
+          log.whenApplied(() => {
+            subscriber.next(value);
+            subscriber.complete();
+          }),
+        reject: (error) => log.whenApplied(() => subscriber.error(error)),
+      }),
+    );
+  const kept = atTheCall();
   let used = false;
   return {
     adapter: (action$) =>
@@ -169,7 +222,14 @@ export function stateMachine<
       }),
     requests,
     dispatch: (command) => promised((receiver) => requests.dispatch(command, receiver)),
+    dispatch$: (command) => {
+      const commandOf = settings.copyCommands
+        ? kept('dispatch$', () => copyCommand(command).copy)
+        : () => command;
+      return observed((receiver) => requests.dispatch(commandOf(), receiver));
+    },
     read: () => promised((receiver) => requests.read(receiver)),
+    read$: () => observed((receiver) => requests.read(receiver)),
     changeConfig: (config) => promised((receiver) => requests.changeConfig(config, receiver)),
     transferLeadership: (to) => promised((receiver) => requests.transferLeadership(to, receiver)),
     createCluster: (voters) => promised((receiver) => requests.createCluster(voters, receiver)),

@@ -11,7 +11,8 @@ import type { LogIndex, LogPosition, NodeId } from '../../lib/position.js';
 import { origin } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
 import { unpackEntries, unpackSnapshot } from '../codec/entries.js';
-import { valueCodec } from '../codec/values.js';
+import { stateCodec } from '../codec/state-codec.js';
+import { byteCodec, valueCodec } from '../codec/values.js';
 import { errorMessage } from '../errors.js';
 import { invalidWrite, storeOf } from './group-commit.js';
 import type { Codecs, Operation } from './log-writer.js';
@@ -88,6 +89,7 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
   const { where, cluster, node } = place;
   const { recovered, writer: firstWriter, isNew } = await recover(backend, place);
   let writer = firstWriter;
+  const states = stateCodec(place.snapshots);
   const lost = await backend.get(lostKey);
   const saved = lost === undefined ? null : openLost(lost, `${where}, lost`);
   const generation = recovered.generation + 1;
@@ -113,7 +115,7 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
     if (unsaved !== null) await backend.batch(takeMarks()).catch(() => undefined);
     await backend.close();
   };
-  const write = async (actions: readonly StorageAction<C, S>[]): Promise<void> => {
+  const write = async (actions: readonly StorageAction<C, Uint8Array>[]): Promise<void> => {
     let operations: Operation[];
     try {
       operations = writer.batchOf(actions);
@@ -132,7 +134,7 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
   const erase = async (hardState: HardState): Promise<void> => {
     await commits.written();
     commits = commitIndexWriter(backend, 0);
-    writer = new LogWriter(emptyHead, place);
+    writer = writerOf(emptyHead, place);
     unsaved = null;
     const deletions = await deletionsOf(backend).catch((error: unknown) => {
       throw backend.errorOf(error);
@@ -153,6 +155,11 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
     ...storeOf({
       recovered: { ...recovered, generation, ...(commitIndex > 0 && { commitIndex }) },
       where,
+      snapshots: {
+        // A codec may use its buffer again.
+        encode: (data) => new Uint8Array(states.encode(data)),
+        isInLog: (position) => writer.has(position),
+      },
       write,
       close,
       erase,
@@ -162,6 +169,11 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
     lostMark: { saved, save },
     marks: { saved: savedMarks, note: (marks) => (unsaved = marks) },
   };
+}
+
+/** It gets snapshots that are encoded already. */
+function writerOf<C, S>(head: Head, { commands }: Codecs<C, S>): LogWriter<C, Uint8Array> {
+  return new LogWriter(head, { commands, snapshots: byteCodec });
 }
 
 async function deletionsOf(database: Readable): Promise<Operation[]> {
@@ -215,7 +227,7 @@ async function readNote<T>(database: Readable, key: Uint8Array, none: T): Promis
 
 export interface Recovery<C, S> {
   readonly recovered: Recovered<C, S>;
-  readonly writer: LogWriter<C, S>;
+  readonly writer: LogWriter<C, Uint8Array>;
   /** The database was empty. */
   readonly isNew: boolean;
 }
@@ -232,7 +244,7 @@ export async function recover<C, S>(
   if (!isNew) await checkIdentity(database, place);
   const head = isNew ? emptyHead : await readHead(database, place.where);
   const snapshot = await readSnapshot(database, place, head);
-  const writer = new LogWriter(head, place);
+  const writer = writerOf(head, place);
   const entries = await replay(database, place, writer, snapshot?.position ?? origin);
   const { generation, currentTerm, votedFor } = head;
   const recovered = { generation, currentTerm, votedFor, snapshot, entries };
@@ -277,14 +289,14 @@ async function readSnapshot<C, S>(
   if (number !== snapshotBatch) {
     throw missing(where, `the snapshot is of batch ${number}, not of ${snapshotBatch}`);
   }
-  return decoded(() => unpackSnapshot(body, snapshots), location);
+  return decoded(() => unpackSnapshot(body, stateCodec(snapshots)), location);
 }
 
 /** Reads the records in order. Each replaces the entries that it overlaps. */
 async function replay<C, S>(
   database: Readable,
   { where, commands }: Place<C, S>,
-  writer: LogWriter<C, S>,
+  writer: LogWriter<C, Uint8Array>,
   base: LogPosition,
 ): Promise<LogEntries<C>> {
   const log = new MutableLog<C>();

@@ -3,12 +3,14 @@
  * `storeOf`, which all durable stores share.
  */
 import type { ObservableInput, OperatorFunction } from 'rxjs';
-import { defer, finalize, from, identity, Observable } from 'rxjs';
+import { defer, finalize, from, identity, map, Observable } from 'rxjs';
 import type { FirstWrite, HardState, StorageAction } from '../../lib/action.js';
 import type { Recovered } from '../../lib/config.js';
 import type { StorageInput } from '../../lib/input.js';
 import type { LogIndex } from '../../lib/position.js';
 import { errorMessage } from '../errors.js';
+import type { SnapshotEncoding } from './snapshot-encoding.js';
+import { SnapshotEncoder } from './snapshot-encoding.js';
 import { requireStartFrom } from './start-check.js';
 import type { Store } from './store.js';
 import { StoreError } from './store.js';
@@ -111,16 +113,18 @@ export async function released(where: string): Promise<void> {
 }
 
 /** A store that is open. `write` is atomic, and rejects with a StoreError. */
-export function storeOf<C, S>(options: {
+export function storeOf<C, S, Stored>(options: {
   readonly where: string;
   readonly recovered: Recovered<C, S>;
-  readonly write: (actions: readonly StorageAction<C, S>[]) => Promise<void>;
+  readonly snapshots: SnapshotEncoding<S, Stored>;
+  readonly write: (actions: readonly StorageAction<C, Stored>[]) => Promise<void>;
   readonly close: () => Promise<void>;
   readonly erase?: (hardState: HardState) => Promise<void>;
   readonly noteCommitted?: ((index: LogIndex) => void) | undefined;
 }): Store<C, S> {
   const { where, recovered, noteCommitted, erase } = options;
   let checkStart = requireStartFrom(recovered, where);
+  const encoder = new SnapshotEncoder(options.snapshots, where);
   let isKeptOpen = false;
   let isWrittenByHand: boolean | undefined;
   let releaseTimer: ReturnType<typeof setTimeout> | undefined;
@@ -130,7 +134,11 @@ export function storeOf<C, S>(options: {
   const write = (actions: readonly StorageAction<C, S>[]): Promise<void> => {
     if (closed) throw new StoreError('failed', where, 'the store is closed: open a new one');
     isWrittenByHand ??= (actions[0] as FirstWrite).startedFrom === undefined;
-    return options.write(actions);
+    try {
+      return options.write(encoder.encode(actions));
+    } catch (cause) {
+      return Promise.reject(invalidWrite(where, cause));
+    }
   };
   const storage: OperatorFunction<StorageAction<C, S>, StorageInput> = (action$) =>
     defer(() => {
@@ -139,6 +147,7 @@ export function storeOf<C, S>(options: {
       return action$.pipe(
         checkStart,
         groupCommit((batch) => (inFlight = write(batch))),
+        map((persisted) => encoder.report(persisted)),
         finalize(releaseSoon),
       );
     });
@@ -159,6 +168,11 @@ export function storeOf<C, S>(options: {
     releaseTimer = setTimeout(() => void release());
   };
   const notes = noteCommitted && { noteCommitted };
+  if (noteCommitted && recovered.entries) {
+    // A core may get `recovered` and run on another storage.
+    const value = (index: LogIndex): void => void (used && noteCommitted(index));
+    Object.defineProperty(recovered.entries, 'noteCommitted', { value });
+  }
   const erasing = erase && {
     erase: async (hardState: HardState): Promise<void> => {
       // `close` waits for this write, as for any other.

@@ -60,6 +60,10 @@ export class LogWriter<C, S> {
     this.history.compactTo(position);
   }
 
+  has(position: LogPosition): boolean {
+    return contains(this.history, position);
+  }
+
   /** The operations of one atomic batch. Throws a RangeError if an action does not fit the log. */
   batchOf(actions: readonly Partial<StorageAction<C, S>>[], generation?: number): Operation[] {
     this.operations = [];

@@ -17,6 +17,7 @@ type SizeOf<C> = (command: C) => number;
 export function writeInput<C>(json: TextWriter, input: Input<C>, sizeOf: SizeOf<C>): void {
   switch (input.type) {
     case 'persisted':
+      if (input.skippedSnapshot !== undefined) break;
       return json.add`{"type":"persisted","sequence":${input.sequence}}`;
     case 'readRequested':
       return json.add`{"type":"readRequested","reads":${input.reads}}`;

@@ -45,6 +45,16 @@ function follower(terms: number[], commit: number, config = {}): TestNode {
 }
 
 describe('a snapshot that the node takes', () => {
+  it.each([
+    ['keeps its log if the store has skipped it', { skippedSnapshot: 2 }, 0],
+    ['compacts its log if the store has skipped another one', { skippedSnapshot: 1 }, 2],
+  ])('%s', (_, skipped, compacted) => {
+    const node = started(restarted([1, 1, 1], { commitIndex: 3, limits: { trailingEntries: 0 } }));
+    handle(node, snapshotTaken(2));
+    handle(node, { type: 'persisted', sequence: 1, ...skipped });
+    expect([node.compactedIndex, node.log.snapshotPosition.index]).toEqual([compacted, compacted]);
+  });
+
   it(
     'C8: replaces the log up to its index when it is durable; one at a time (§7)',
     marbles((m) => {

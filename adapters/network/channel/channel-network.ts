@@ -12,6 +12,7 @@ import type { NetworkInput } from '../../../lib/input.js';
 import type { NodeId } from '../../../lib/position.js';
 import { messageCodec } from '../../codec/messages.js';
 import { networkOperator } from '../network.js';
+import { announceStreams } from './find-streams.js';
 import { listen } from './incoming.js';
 import type { Channel, ChannelNetworkOptions, PeerChannel } from './options.js';
 import { channelSettingsOf } from './options.js';
@@ -33,7 +34,10 @@ export interface ChannelNetwork<C, S> extends OperatorFunction<
   NetworkAction<C, S>,
   NetworkInput<C, S>
 > {
-  /** A `customReplica` forwards requests on these. */
+  /**
+   * A `customReplica` forwards requests on these, also if other operators surround the network.
+   * Those operators do not see the requests.
+   */
   readonly streams?: PeerStreams;
 }
 
@@ -71,6 +75,7 @@ export function channelNetwork<C, S>(options: ChannelNetworkOptions<C, S>): Chan
     (report) => {
       const sender = new PacedSender(settings, report, codec);
       const detach = streams.attach(sender);
+      announceStreams(streams);
       return {
         send: (to, bytes, message) => sender.sendMessage(to, bytes, message),
         transfer: (install) => transferSnapshot(install, sender, settings, report),

@@ -1,9 +1,11 @@
 /** The options of the network over channels, and their defaults. */
 import type { Observable, SchedulerLike } from 'rxjs';
 import { asyncScheduler } from 'rxjs';
+import { ConfigError } from '../../../lib/config.js';
 import type { NodeId } from '../../../lib/position.js';
 import type { Codec } from '../../codec/values.js';
 import { crc32 } from '../../codec/checksum.js';
+import { stateCodec } from '../../codec/state-codec.js';
 import type { NetworkEvent } from '../network.js';
 import { checkNetworkSettings } from '../network.js';
 
@@ -44,6 +46,7 @@ export interface ChannelNetworkOptions<C, S> {
    */
   readonly initialVoters?: readonly NodeId[] | undefined;
   readonly commands: Codec<C>;
+  /** Encodes the data of a snapshot. Give the store the same codec. */
   readonly snapshots: Codec<S>;
   /** Called for each event of channels and frames. If it throws, the network errors. */
   readonly onEvent?: (event: NetworkEvent) => void;
@@ -86,8 +89,15 @@ export type ChannelSettings<C, S> = Required<
 export function channelSettingsOf<C, S>(
   options: ChannelNetworkOptions<C, S>,
 ): ChannelSettings<C, S> {
+  if ('describe' in Object(options.snapshots) && !('encode' in options.snapshots)) {
+    throw new ConfigError(
+      'snapshots',
+      "channelNetwork can't send files: pass a codec such as valueCodec(), here and to diskStore",
+    );
+  }
   const settings: ChannelSettings<C, S> = {
     ...options,
+    snapshots: stateCodec(options.snapshots),
     voters: options.initialVoters === undefined ? null : digestOf(options.initialVoters),
     maxFrameBytes: options.maxFrameBytes ?? 16 << 20,
     maxBufferedBytes: options.maxBufferedBytes ?? 32 << 20,

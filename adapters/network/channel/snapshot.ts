@@ -1,6 +1,7 @@
 /** The transfer of a snapshot over a channel (§7). */
 import type { Observable } from 'rxjs';
 import { catchError, concat, defer, ignoreElements, timer } from 'rxjs';
+import type { Snapshot } from '../../../lib/snapshot.js';
 import { packSnapshot } from '../../codec/entries.js';
 import { errorMessage } from '../../errors.js';
 import type { InstallSnapshot, NetworkEvent } from '../network.js';
@@ -18,7 +19,7 @@ const retryDelayMs = 2000;
 /**
  * One transfer. The snapshot is only posted after the peer has answered, because a frozen tab would
  * keep it in memory. Completes when the peer has received it, or, after a delay, if that failed.
- * Errors only if the snapshot can't be encoded.
+ * It never errors: each later leader would fail at the same snapshot.
  */
 export function transferSnapshot<C, S>(
   { to, term, snapshot }: InstallSnapshot<C, S>,
@@ -32,20 +33,35 @@ export function transferSnapshot<C, S>(
       ? new PartWriter(to, sender, settings).transfer('snapshot', [contentOf(sender.nextAsk())])
       : sender.ask(to, contentOf, stallTimeoutMs, [0]);
   return defer(() => {
-    const bytes = packSnapshot(snapshot, settings.snapshots);
-    return defer(() => {
-      if (to === id) throw new Error('the receiver is this node');
-      if (bytes.length > maxSnapshotBytes) throw new Error('too large');
-      return concat(
-        sender.ask(to, (ask) => ({ type: 'ask', ask }), handshakeTimeoutMs, asksMs),
-        defer(() => post((ask) => ({ type: 'snapshot', term, bytes, ask }))),
-      );
-    }).pipe(
-      catchError((error: unknown) => {
-        report({ type: 'transferFailed', to, cause: errorMessage(error) });
-        return timer(retryDelayMs, scheduler);
-      }),
-      ignoreElements(),
+    const bytes = packOrWarn(snapshot, settings);
+    if (to === id) throw new Error('the receiver is this node');
+    if (bytes.length > maxSnapshotBytes) throw new Error('too large');
+    return concat(
+      sender.ask(to, (ask) => ({ type: 'ask', ask }), handshakeTimeoutMs, asksMs),
+      defer(() => post((ask) => ({ type: 'snapshot', term, bytes, ask }))),
     );
-  });
+  }).pipe(
+    catchError((error: unknown) => {
+      report({ type: 'transferFailed', to, cause: errorMessage(error) });
+      return timer(retryDelayMs, scheduler);
+    }),
+    ignoreElements(),
+  );
+}
+
+const warned = new WeakSet();
+
+function packOrWarn<C, S>(snapshot: Snapshot<S>, settings: ChannelSettings<C, S>): Uint8Array {
+  try {
+    return packSnapshot(snapshot, settings.snapshots);
+  } catch (error) {
+    if (!warned.has(settings)) {
+      console.warn(
+        `rxraft: ${settings.id} can't send its snapshot (${errorMessage(error)}), so a node stays ` +
+          'behind. Give channelNetwork a codec for the state, as the option snapshots',
+      );
+    }
+    warned.add(settings);
+    throw error;
+  }
 }

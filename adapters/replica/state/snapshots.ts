@@ -1,6 +1,7 @@
 /** Snapshots of the replicated state: saved and loaded piece by piece, and taken on request. */
 import type { Observable } from 'rxjs';
 import { BehaviorSubject, first, firstValueFrom, map, pipe, race, skip, Subject, tap } from 'rxjs';
+import type { StorageInput } from '../../../lib/input.js';
 import type { LogIndex } from '../../../lib/position.js';
 import type { SnapshotStore } from '../../codec/snapshot-store.js';
 import { writeSnapshot } from '../../codec/snapshot-store.js';
@@ -197,7 +198,7 @@ export class Snapshots<C, S> {
       }),
       storage,
       tap({
-        next: ({ sequence }) => this.onPersisted(sequence),
+        next: (persisted) => this.onPersisted(persisted),
         finalize: () => this.index$.complete(),
       }),
     );
@@ -241,9 +242,11 @@ export class Snapshots<C, S> {
     this.fault$.next(fault);
   }
 
-  private onPersisted(sequence: number): void {
+  private onPersisted({ sequence, skippedSnapshot }: StorageInput): void {
     while (this.written[0] !== undefined && this.written[0].sequence <= sequence) {
-      this.index$.next(this.written.shift()?.index ?? 0);
+      const index = this.written.shift()?.index ?? 0;
+      if (index === skippedSnapshot) this.onFailed("the store's codec can't encode it");
+      else this.index$.next(index);
     }
   }
 }

@@ -5,7 +5,8 @@ import type { FileHandle } from 'node:fs/promises';
 import { open } from 'node:fs/promises';
 import { setTimeout } from 'node:timers/promises';
 import type { StorageAction } from '../../../lib/action.js';
-import type { LogIndex } from '../../../lib/position.js';
+import { contains } from '../../../lib/entries.js';
+import type { LogIndex, LogPosition } from '../../../lib/position.js';
 import type { Codec } from '../../codec/values.js';
 import { invalidWrite } from '../group-commit.js';
 import {
@@ -34,6 +35,10 @@ const maxRecordBytes = 1 << 20;
  */
 const waitMs = { step: 2, longest: 50 };
 
+const notWritten =
+  'its snapshot was not written. Only websocketNetwork sends the files of saveAndLoad: on another ' +
+  'network, leave out saveAndLoad, and give diskStore the option snapshots';
+
 type Actions<C> = readonly StorageAction<C, SnapshotFile>[];
 
 export interface DiskLogOptions<C> {
@@ -57,6 +62,10 @@ export class DiskLog<C> {
   /** The number of the last record. */
   get number(): number {
     return this.options.writer.number;
+  }
+
+  has(position: LogPosition): boolean {
+    return contains(this.options.content.log, position);
   }
 
   /** Writes the head of a new run. */
@@ -160,7 +169,7 @@ export class DiskLog<C> {
     const { commands, content, snapshots } = this.options;
     for (const { hardState, snapshot, entries } of actions) {
       if (snapshot) {
-        if (!snapshots.has(snapshot.data)) throw new RangeError('its snapshot was not written');
+        if (!snapshots.has(snapshot.data)) throw new RangeError(notWritten);
         yield content.blockOf(snapshot);
       }
       if (entries) {

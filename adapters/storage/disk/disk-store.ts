@@ -16,6 +16,8 @@ import { generationsPerEntry } from '../store.js';
 import type { PeerLog } from './acknowledged.js';
 import { Acknowledged, readAcknowledged } from './acknowledged.js';
 import { DiskLog, SegmentWriter } from './disk-log.js';
+import type { FileOrBytes } from './encoded-files.js';
+import { EncodedFiles, haveFiles } from './encoded-files.js';
 import { rejectUnmigrated } from './first-release.js';
 import { lockFolder } from './folder-lock.js';
 import {
@@ -52,9 +54,14 @@ export interface DiskStoreOptions<C> {
   readonly segmentBytes?: number;
 }
 
-export interface DiskStore<C> extends Store<C, SnapshotFile> {
-  /** Write a snapshot here, before a `persist` action refers to it. */
-  readonly snapshots: SnapshotStore<SnapshotFile>;
+type Options<C, S> = DiskStoreOptions<C> & { readonly snapshots?: Codec<S> };
+
+export interface DiskStore<C, S = SnapshotFile> extends Store<C, S> {
+  /**
+   * Pass it to `websocketNetwork`. If snapshots are files, write each one here before a `persist`
+   * action refers to it, as `saveAndLoad` does.
+   */
+  readonly snapshots: SnapshotStore<S>;
   /** Reads the commands that the option `unload` of `raft` has removed from memory. */
   readonly reader: CommandReader;
   /**
@@ -85,25 +92,41 @@ export interface DiskStore<C> extends Store<C, SnapshotFile> {
  * Opens a folder and durably increments its generation. Rejects with a StoreError if it can't be
  * opened or is not complete (see `StoreFault`), and leaves the data unchanged.
  *
+ * With the codec `snapshots`, the store saves and recovers the state itself, so it fits each
+ * network, `customReplica` and a room. It encodes a state in one step, and later writes wait for its
+ * file. If the codec throws, the store warns, and keeps the log instead.
+ *
  * @example
  * ```ts
  * import { loop, raft, type Adapters } from 'rxraft';
  * import { valueCodec } from 'rxraft/codec';
- * import { diskStore, type SnapshotFile } from 'rxraft/storage/disk';
+ * import { diskStore } from 'rxraft/storage/disk';
  *
- * declare const others: Omit<Adapters<readonly number[], SnapshotFile>, 'storage'>;
+ * declare const others: Omit<Adapters<readonly number[], number>, 'storage'>;
  *
  * const { recovered, storage } = await diskStore({
  *   folder: 'data/a',
  *   cluster: 'counter',
  *   node: 'a',
  *   commands: valueCodec<readonly number[]>(),
+ *   snapshots: valueCodec<number>(),
  * });
  * const core = raft({ id: 'a', initialVoters: ['a', 'b', 'c'], ...recovered });
  * loop(core, { ...others, storage }).subscribe();
  * ```
  */
-export async function diskStore<C>(options: DiskStoreOptions<C>): Promise<DiskStore<C>> {
+export function diskStore<C, S>(
+  options: DiskStoreOptions<C> & { readonly snapshots: Codec<S> },
+): Promise<DiskStore<C, S>>;
+/**
+ * Opens a folder and durably increments its generation. Rejects with a StoreError if it can't be
+ * opened or is not complete (see `StoreFault`), and leaves the data unchanged.
+ *
+ * Without the codec `snapshots`, a snapshot is a file that `saveAndLoad` writes in pieces. That suits
+ * large states, but only `websocketNetwork` can send such a file.
+ */
+export function diskStore<C>(options: DiskStoreOptions<C>): Promise<DiskStore<C>>;
+export async function diskStore<C, S>(options: Options<C, S>): Promise<DiskStore<C, S>> {
   const fault = validateNodeId(options.node);
   if (fault !== null) throw new ConfigError('node', fault);
   const folder = resolve(options.folder);
@@ -124,10 +147,10 @@ export async function diskStore<C>(options: DiskStoreOptions<C>): Promise<DiskSt
   }
 }
 
-async function openStore<C>(
-  options: DiskStoreOptions<C>,
+async function openStore<C, S>(
+  options: Options<C, S>,
   release: () => Promise<void>,
-): Promise<DiskStore<C>> {
+): Promise<DiskStore<C, S>> {
   const { folder, cluster, node, commands, segmentBytes = 32 << 20 } = options;
   const { number, commitIndex, ...noted } = await readAcknowledged(folder);
   const peerLogs = new Map(noted.peerLogs);
@@ -156,6 +179,8 @@ async function openStore<C>(
   }
   const snapshots = new SnapshotFiles(folder);
   await snapshots.begin(snapshot?.data ?? null);
+  const encoded = new EncodedFiles(folder, snapshots, options.snapshots);
+  const saved = snapshot && (await encoded.recover(snapshot));
 
   // The checks are done. Nothing above this line writes to the log.
   if (isCut) await markAsCut(folder);
@@ -181,10 +206,12 @@ async function openStore<C>(
     await log.close();
     throw error;
   }
-  const store = storeOf({
-    ...{ where: folder, recovered },
+  const store = storeOf<C, S, FileOrBytes>({
+    where: folder,
+    recovered: { ...recovered, snapshot: saved },
+    snapshots: { encode: (data) => encoded.encode(data), isInLog: (position) => log.has(position) },
     write: async (actions) => {
-      await log.write(actions);
+      await log.write(haveFiles(actions) ? actions : await encoded.write(actions));
       acknowledged.note({ number: log.number });
     },
     noteCommitted: (index) => {
@@ -202,7 +229,10 @@ async function openStore<C>(
     throw storeErrorOf(folder, error);
   };
   return {
-    ...{ ...store, snapshots, peerLogs, voteMarks },
+    ...store,
+    snapshots: encoded.store,
+    peerLogs,
+    voteMarks,
     reader: {
       read: (entries) => reader.read(entries),
       retainAfter: (index) => log.retainAfter(index),

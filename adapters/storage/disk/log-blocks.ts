@@ -6,6 +6,8 @@ import {
   minValue,
   nullable,
   number,
+  optional,
+  picklist,
   pipe,
   regex,
   safeInteger,
@@ -36,6 +38,11 @@ export interface SnapshotFile {
   readonly pieces: number;
   /** Of all pieces. */
   readonly bytes: number;
+}
+
+/** `codec`: the file has a state that the store has encoded, by the option `snapshots` or without. */
+export interface LoggedFile extends SnapshotFile {
+  readonly codec?: 'given' | 'default' | undefined;
 }
 
 /** At the start of each segment, so that the segments before it can be deleted. */
@@ -98,6 +105,7 @@ const snapshotFileSchema = strictObject({
   digest: pipe(string(), regex(/^[0-9a-f]{64}$/)),
   pieces: count,
   bytes: count,
+  codec: optional(picklist(['given', 'default'])),
 });
 
 const headSchema = strictObject({
@@ -113,7 +121,7 @@ const headSchema = strictObject({
 const heads = checkedCodec<Head>(headSchema);
 
 /** For the data of a snapshot, where it is a file. */
-const snapshotFiles: Codec<SnapshotFile> = checkedCodec(snapshotFileSchema);
+const snapshotFiles: Codec<LoggedFile> = checkedCodec(snapshotFileSchema);
 
 function checkedCodec<T>(schema: GenericSchema<T>): Codec<T> {
   const values = valueCodec<unknown>();

@@ -1,5 +1,5 @@
 /** An Observable sends its arguments as they were at the call, however late it is subscribed. */
-import { changedArguments } from '../../errors.js';
+import { changedArguments } from '../errors.js';
 
 /** Takes the name of a method, and the function that builds its request of plain data and bytes. */
 export type AtTheCall = <T>(name: string, build: () => T) => () => T;
@@ -35,6 +35,7 @@ function outcomeOf<T>(build: () => T): { request: T } | { request?: never; error
 }
 
 function isSame(a: unknown, b: unknown): boolean {
+  if (a === b && typeof a === 'object') return true;
   if (typeof a !== 'object' || typeof b !== 'object' || !a || !b) return Object.is(a, b);
   if (a instanceof Uint8Array && b instanceof Uint8Array) {
     // A loop is several times as fast as `every`.

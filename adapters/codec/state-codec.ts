@@ -1,0 +1,76 @@
+/**
+ * As the codec of snapshots, `valueCodec()` takes each state that `replica()` takes. Plain values
+ * keep their bytes. Other states, such as those with a Map, are a marker, a flag for a sealed state,
+ * and the list of their pieces.
+ */
+import { joinBytes } from './containers.js';
+import { validateRestorable } from './freeze.js';
+import type { ImmutableCollection } from './immutable.js';
+import { DecodeError, pack, unpackList } from './message-pack.js';
+import type { PiecesOptions } from './pieces.js';
+import { encodePieces, PiecesDecoder } from './pieces.js';
+import type { SealedState } from './sealed-state.js';
+import { isSealed, sealedIfOffered } from './sealed-state.js';
+import type { Codec } from './values.js';
+import { optionsOfValueCodec, refusal } from './values.js';
+
+/** MessagePack never uses this byte. */
+const marker = 0xc1;
+
+/** Returns any other codec as it is. The limits that `valueCodec` was given still hold. */
+export function stateCodec<S>(codec: Codec<S>): Codec<S> {
+  const options = optionsOfValueCodec(codec);
+  if (options === undefined) return codec;
+  const { bytes: limit = Infinity } = options;
+  const tooLarge = `the value is larger than ${limit} bytes`;
+  const encodeAny = (data: S): Uint8Array => {
+    if (isSealed(data)) return data.$sealedState;
+    try {
+      return codec.encode(data);
+    } catch {
+      const sealed = sealedIfOffered(data);
+      return isSealed(sealed) ? sealed.$sealedState : encodeState(data, options);
+    }
+  };
+  return {
+    encode: (data) => {
+      const bytes = encodeAny(data);
+      if (bytes.length > limit) throw new TypeError(tooLarge);
+      return bytes;
+    },
+    decode: (bytes) => {
+      if (bytes[0] !== marker) return codec.decode(bytes);
+      if (bytes.length > limit) throw new DecodeError(tooLarge);
+      const isOpen = bytes[1] === 0;
+      return (isOpen ? decodeState(bytes, options) : { $sealedState: new Uint8Array(bytes) }) as S;
+    },
+  };
+}
+
+/** Throws a TypeError. */
+export function seal(state: unknown, immutable: ImmutableCollection): SealedState {
+  return { $sealedState: encodeState(state, { immutable }) };
+}
+
+/** Throws a DecodeError. */
+export function unseal(sealed: SealedState, immutable: ImmutableCollection | null): unknown {
+  return decodeState(sealed.$sealedState, { immutable });
+}
+
+function encodeState(state: unknown, options: PiecesOptions): Uint8Array {
+  const visit = (value: unknown): void => {
+    const fault = typeof value === 'object' && value !== null ? validateRestorable(value) : null;
+    if (fault !== null) throw refusal(fault);
+  };
+  const pieces = [...encodePieces(state, { ...options, visit })];
+  return joinBytes([Uint8Array.of(marker, options.immutable ? 1 : 0), pack(pieces)]);
+}
+
+function decodeState(bytes: Uint8Array, options: PiecesOptions): unknown {
+  const decoder = new PiecesDecoder(options, false);
+  for (const piece of unpackList(bytes.subarray(2), { depth: 1 })) {
+    if (!(piece instanceof Uint8Array)) throw new DecodeError('expected bytes');
+    decoder.add(piece);
+  }
+  return decoder.end();
+}

@@ -1,0 +1,45 @@
+/**
+ * Encodes the snapshots of a store. A state that can't be encoded must not fail the write: all nodes
+ * reach that state, and reach it again at each start. The log has the same data, so it stays.
+ */
+import type { StorageAction } from '../../lib/action.js';
+import type { StorageInput } from '../../lib/input.js';
+import type { LogIndex, LogPosition } from '../../lib/position.js';
+import { warnOfUnsavedState } from '../errors.js';
+
+export interface SnapshotEncoding<S, Stored> {
+  encode(data: S): Stored;
+  /** Whether the log in the store has this position. */
+  isInLog(position: LogPosition): boolean;
+}
+
+export class SnapshotEncoder<S, Stored> {
+  private skipped: LogIndex | null = null;
+
+  constructor(
+    private readonly encoding: SnapshotEncoding<S, Stored>,
+    private readonly where: string,
+  ) {}
+
+  /** Throws for a snapshot that can't be encoded, unless the log has all that it covers. */
+  encode<C>(actions: readonly StorageAction<C, S>[]): StorageAction<C, Stored>[] {
+    this.skipped = null;
+    return actions.map((action) => {
+      const { snapshot } = action;
+      if (!snapshot) return action as StorageAction<C, never>;
+      try {
+        return { ...action, snapshot: { ...snapshot, data: this.encoding.encode(snapshot.data) } };
+      } catch (error) {
+        if (!this.encoding.isInLog(snapshot.position)) throw error;
+        this.skipped ??= snapshot.position.index;
+        warnOfUnsavedState(error, `give ${this.where} a codec for it, as the option snapshots`);
+        return { ...action, snapshot: null };
+      }
+    });
+  }
+
+  /** The answer to the last batch. */
+  report(persisted: StorageInput): StorageInput {
+    return this.skipped === null ? persisted : { ...persisted, skippedSnapshot: this.skipped };
+  }
+}

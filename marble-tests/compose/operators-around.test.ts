@@ -1,0 +1,220 @@
+/** Operators around an adapter change nothing that its node does at a restart or for a follower. */
+import type { MonoTypeOperatorFunction, OperatorFunction } from 'rxjs';
+import {
+  defer,
+  from,
+  identity,
+  lastValueFrom,
+  map,
+  NEVER,
+  noop,
+  of,
+  pipe,
+  Subject,
+  tap,
+} from 'rxjs';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { clock } from '../../adapters/clock/clock.js';
+import { byteCodec } from '../../adapters/codec/values.js';
+import { channelNetwork, subjectChannel } from '../../adapters/network/channel/channel-network.js';
+import { memoryNetwork } from '../../adapters/network/memory-network.js';
+import { customReplica } from '../../adapters/reducer/custom-replica.js';
+import { stateMachine } from '../../adapters/state-machine/state-machine.js';
+import { memoryStore } from '../../adapters/storage/memory-store.js';
+import { alphabet } from '../../adapters/testing/index.js';
+import type { Input, RaftConfig } from '../../lib/index.js';
+import { clusterOf, entriesOf, lastIndex, loop, ofType, origin, raft } from '../../lib/index.js';
+import { VirtualRelay } from '../network/virtual-relay.js';
+import type { Open } from './parts.js';
+import { composable } from './parts.js';
+
+const { stores } = await composable('operators-around');
+const { at, call, received } = alphabet;
+
+type Around = <A, B>(adapter: OperatorFunction<A, B>) => OperatorFunction<A, B>;
+const between =
+  (operator: <T>() => MonoTypeOperatorFunction<T>): Around =>
+  (adapter) =>
+    pipe(operator(), adapter, operator());
+const arounds = {
+  nothing: between(() => identity),
+  'a tap': between(() => tap(noop)),
+  'a copying map': between(() => map((each) => ({ ...each }))),
+  'a cloning map': between(() => map((each) => structuredClone(each))),
+  'a defer': ((adapter) => (action$) => defer(() => adapter(action$))) as Around,
+};
+
+const initialVoters = ['a', 'b', 'c'];
+const config = clusterOf(initialVoters);
+const counter = {
+  reducer: (sum: number, by: number) => ({ state: sum + by, result: sum + by }),
+  initialState: 0,
+};
+
+/** The log of the leader b: the voters, its term, and two commands. */
+const log = entriesOf<readonly number[]>(origin, [
+  { type: 'config', config },
+  { type: 'term', term: 1 },
+  { type: 'command', command: [40] },
+  { type: 'command', command: [2] },
+]);
+const append = (entries: typeof log, commitIndex: number) =>
+  received(call('b', 1, { entries: entries as never, commit: commitIndex })) as Input<never, never>;
+
+/** Runs the follower a until it has handled these inputs. Returns its sum. */
+async function follow(
+  open: Open,
+  around: Around,
+  inputs: Input<never, never>[],
+  options?: Partial<RaftConfig<never, never>>,
+) {
+  const store = await open();
+  const machine = stateMachine(counter);
+  const core = raft({ id: 'a', ...(options ?? store.recovered) });
+  const input$ = new Subject<Input<never, never>>();
+  const ended = lastValueFrom(
+    loop<never, never>(() => input$.pipe(core), {
+      clock: () => of(),
+      network: () => of(),
+      storage: around(store.storage),
+      stateMachine: machine.adapter as never,
+    }),
+  );
+  inputs.forEach((input) => input$.next(input));
+  input$.complete();
+  await ended.finally(() => store.close());
+  return machine.state;
+}
+
+async function contentOf(open: Open) {
+  const store = await open();
+  await store.close();
+  return { ...store.recovered, generation: 0 };
+}
+
+describe.each(Object.entries(arounds))('with %s around it', (_, around) => {
+  it.each([
+    ['diskStore', 42],
+    ['indexedDbStore', 42],
+    ['memoryStore', 0],
+  ] as const)(
+    '%s restarts without a leader at %i, also after a run without a write',
+    async (name, sum) => {
+      const open = stores[name]();
+      await follow(open, around, [append(log, 0)]);
+      expect(await follow(open, around, [append(entriesOf(at(1, 4), []), 4)])).toBe(42);
+      expect(await follow(open, around, [])).toBe(sum);
+    },
+  );
+
+  describe.each(['diskStore', 'indexedDbStore', 'memoryStore'] as const)('%s', (name) => {
+    const shorter = entriesOf<readonly number[]>(origin, [
+      { type: 'config', config },
+      { type: 'term', term: 1 },
+    ]);
+    const snapshot = { position: at(1, 3), config, data: 40 as never };
+    const inputs = {
+      'founds its cluster again': [{ initialVoters }, []],
+      'gets the log again': [{}, [append(shorter, 0)]],
+      'gets a snapshot': [{}, [{ type: 'snapshotReceived', from: 'b', term: 1, snapshot }]],
+    } satisfies Record<string, [Partial<RaftConfig>, Input<never, never>[]]>;
+
+    it.each(Object.entries(inputs))(
+      'keeps its log if a node without `recovered` %s',
+      async (_, [options, list]) => {
+        const open = stores[name]();
+        await follow(open, around, [append(log, 0)]);
+        const content = await contentOf(open);
+        await expect(follow(open, around, list, options)).rejects.toMatchObject({
+          reason: 'foreign',
+        });
+        expect(await contentOf(open)).toEqual(content);
+
+        await follow(open, around, list);
+        expect(lastIndex((await contentOf(open)).entries!), 'the control has `recovered`').toBe(4);
+      },
+    );
+  });
+
+  it.each([{}, { startRules: true }])(
+    'a channelNetwork forwards the commands of a follower with %o',
+    async (options) => {
+      const relay = new VirtualRelay();
+      const { time: scheduler, settle } = relay;
+      const nodes = initialVoters.map((id) => {
+        const channels = subjectChannel(relay.subject(id), { scheduler });
+        const network = channelNetwork({
+          cluster: 'c',
+          id,
+          channels,
+          scheduler,
+          commands: byteCodec,
+          snapshots: byteCodec,
+        });
+        const store = memoryStore<Uint8Array, Uint8Array>();
+        const node = customReplica({
+          ...counter,
+          ...options,
+          id,
+          initialVoters,
+          scheduler,
+          store,
+          clock: clock({ scheduler }),
+          network: around(network),
+          timeoutMs: 60_000,
+        });
+        onTestFinished(() => settle(node.stop()));
+        return node;
+      });
+      const sums = [];
+      for (const node of nodes) sums.push(await settle(node.dispatch(1)));
+      expect(sums).toEqual([1, 2, 3]);
+    },
+  );
+});
+
+it('startRules on a network without streams is refused at once, and leaves the network', () => {
+  const network = memoryNetwork<Uint8Array, Uint8Array>().node('a');
+  const options = { ...counter, id: 'a', initialVoters, network, startRules: true };
+  expect(() => customReplica({ ...options, store: memoryStore() })).toThrow(
+    'it needs the option connect',
+  );
+  const again = NEVER.pipe(network).subscribe({ error: noop });
+  expect(again.closed).toBe(false);
+  again.unsubscribe();
+});
+
+it('a store refuses a copied write that lowers its term', async () => {
+  const open = stores.memoryStore();
+  const vote = async (currentTerm: number) => {
+    const write = {
+      type: 'persist',
+      sequence: 1,
+      hardState: { currentTerm, votedFor: null },
+      entries: null,
+      snapshot: null,
+    } as const;
+    return lastValueFrom(of(write).pipe((await open()).storage));
+  };
+  await vote(2);
+  await expect(vote(1)).rejects.toMatchObject({ reason: 'foreign' });
+  await expect(vote(2)).resolves.toEqual({ type: 'persisted', sequence: 1 });
+});
+
+it('a store notes no commit of a node that has its `recovered`, but another storage', async () => {
+  const open = stores.diskStore();
+  await follow(open, arounds.nothing, [append(log, 0)]);
+  const elsewhere: Around = () => () => of();
+  expect(await follow(open, elsewhere, [append(entriesOf(at(1, 4), []), 4)])).toBe(42);
+  expect((await contentOf(open)).commitIndex).toBe(0);
+});
+
+it('the link to the store is no field that a diagram compares', async () => {
+  const open = stores.diskStore();
+  await follow(open, arounds.nothing, [append(log, 4)]);
+  const { entries, ...rest } = await contentOf(open);
+  const applied = await lastValueFrom(
+    from([]).pipe(raft({ id: 'a', ...rest, entries, commitIndex: 4 }), ofType('apply')),
+  );
+  expect([entries, applied]).toStrictEqual([log, { type: 'apply', entries: log }]);
+});

@@ -1,0 +1,94 @@
+/**
+ * Each store works with each network, snapshots included. A restart leaves no entries before the
+ * snapshot, so the late node needs that snapshot. The state has a Set, which is no plain value.
+ */
+import { firstValueFrom, ReplaySubject, share } from 'rxjs';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { room } from '../../adapters/room/room.js';
+import type { Open } from './parts.js';
+import { composable } from './parts.js';
+import { range, Trio } from './trio.js';
+
+const { stores, networks, channels } = await composable('pairs');
+
+type State = { readonly seen: ReadonlySet<number> };
+const program = {
+  initialState: { seen: new Set<number>() } as State,
+  reducer: ({ seen }: State, command: number) => ({
+    state: { seen: new Set([...seen, command]) },
+    result: null,
+  }),
+};
+const after = (count: number): State => ({ seen: new Set(range(0, count)) });
+
+describe.each(Object.entries(stores))('%s', (_, newPlace) => {
+  describe.each(Object.entries(networks))('on %s', (_, newNetwork) => {
+    it.each(['loop', 'customReplica'] as const)(
+      'in a %s: a late node gets a snapshot, and restarts from it',
+      async (host) => {
+        const trio = new Trio(
+          host,
+          () => newPlace(),
+          await newNetwork(),
+          () => program,
+        );
+        await trio.start('a', 'b');
+        await trio.dispatch(range(0, 12));
+        await trio.stop('a', 'b');
+        await trio.start('a', 'b');
+        await trio.dispatch([12]);
+        await trio.start('c');
+        await expect.poll(() => trio.states()).toEqual([after(13), after(13), after(13)]);
+        expect(trio.installed).toContain('c');
+
+        await trio.stop('a', 'b', 'c');
+        await trio.start('c');
+        await expect.poll(() => trio.states()[0]?.seen.size).toBeGreaterThan(0);
+        await trio.start('a');
+        await trio.dispatch([13]);
+        await expect.poll(() => trio.states()).toEqual([after(14), after(14)]);
+      },
+    );
+  });
+
+  it.each(Object.entries(channels))(
+    'in a room on %s: a newcomer gets a snapshot, and restarts from it',
+    async (_, newChannel) => {
+      const open = await newChannel();
+      const enter = async (place: Open, create: boolean) => {
+        const store = await place();
+        const options = {
+          name: 'r',
+          create,
+          mayVote: false,
+          snapshotEvery: { entries: 5 },
+          timeoutMs: 60_000,
+        };
+        const room$ = room({
+          ...program,
+          ...options,
+          channels: open(),
+          store: store as never,
+        }).pipe(share({ connector: () => new ReplaySubject(1) }));
+        const running = room$.subscribe();
+        const close = () => (running.unsubscribe(), store.close());
+        onTestFinished(close);
+        return { ...(await firstValueFrom(room$)), close, snapshot: store.recovered.snapshot };
+      };
+      const [ofHost, ofGuest] = [newPlace(), newPlace()];
+      const first = await enter(ofHost, true);
+      for (const command of range(0, 12)) await first.dispatch(command);
+      await first.close();
+
+      const host = await enter(ofHost, true);
+      const guest = await enter(ofGuest, false);
+      expect(await guest.read((state) => state)).toEqual(after(12));
+      await guest.close();
+
+      const returned = await enter(ofGuest, false);
+      await returned.dispatch(12);
+      expect([host.snapshot, returned.snapshot]).not.toContain(null);
+      expect(await returned.read((state) => state)).toEqual(after(13));
+    },
+  );
+});

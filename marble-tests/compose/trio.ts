@@ -1,0 +1,134 @@
+/** Three nodes on a store and a network of `parts.ts`, each in a `loop` or a `customReplica`. */
+import { pipe, tap } from 'rxjs';
+import { onTestFinished, vi } from 'vitest';
+import { clock } from '../../adapters/clock/clock.js';
+import { customReplica } from '../../adapters/reducer/custom-replica.js';
+import type { StateMachineOptions } from '../../adapters/state-machine/state-machine.js';
+import { stateMachine } from '../../adapters/state-machine/state-machine.js';
+import { RequestError } from '../../adapters/errors.js';
+import { loop, raft } from '../../lib/index.js';
+import type { AnyStore, Connect, Open } from './parts.js';
+
+export type Id = 'a' | 'b' | 'c';
+
+export type Program<State> = (
+  store: AnyStore,
+) => StateMachineOptions<State, number, null, never, never>;
+
+interface Running<State> {
+  readonly state: () => State;
+  readonly dispatch: (command: number) => Promise<unknown>;
+  readonly stop: () => Promise<unknown>;
+}
+
+const initialVoters = ['a', 'b', 'c'];
+const times = { electionTimeoutMs: { minimum: 150, jitter: 150 }, heartbeatMs: 50 };
+
+export class Trio<State> {
+  /** The nodes that a snapshot has reached over the network. */
+  readonly installed = new Set<Id>();
+  readonly errors: unknown[] = [];
+  private readonly running = new Map<Id, Running<State>>();
+  private readonly places: Record<Id, Open>;
+
+  constructor(
+    private readonly host: 'loop' | 'customReplica',
+    newPlace: () => Open,
+    private readonly connect: Connect,
+    private readonly program: Program<State>,
+  ) {
+    this.places = { a: newPlace(), b: newPlace(), c: newPlace() };
+    onTestFinished(() => this.stop(...this.running.keys()));
+  }
+
+  async start(...ids: Id[]): Promise<void> {
+    for (const id of ids) this.running.set(id, this.run(id, await this.places[id]()));
+  }
+
+  async stop(...ids: Id[]): Promise<void> {
+    await Promise.all(ids.map((id) => this.running.get(id)?.stop()));
+    for (const id of ids) this.running.delete(id);
+  }
+
+  /** Has each command applied at least once, by the node that leads. */
+  async dispatch(commands: readonly number[]): Promise<void> {
+    for (const command of commands) {
+      const tries = () =>
+        Promise.any([...this.running.values()].map((node) => node.dispatch(command)));
+      await vi.waitUntil(
+        () =>
+          tries().then(
+            () => true,
+            (error: AggregateError) => this.mayRetry(error),
+          ),
+        { timeout: 60_000, interval: 20 },
+      );
+    }
+  }
+
+  states(): State[] {
+    this.rethrow();
+    return [...this.running.values()].map(({ state }) => state());
+  }
+
+  private mayRetry({ errors }: AggregateError): false {
+    this.rethrow();
+    const other: unknown = errors.find(
+      (each) => !(each instanceof RequestError) || each.outcome === 'failed',
+    );
+    if (other !== undefined) throw other as Error;
+    return false;
+  }
+
+  private rethrow(): void {
+    if (this.errors.length > 0) throw this.errors[0];
+  }
+
+  private run(id: Id, store: AnyStore): Running<State> {
+    const error = (cause: unknown) => this.errors.push(cause);
+    const network = pipe(
+      this.connect(id, store),
+      tap(({ type }) => type === 'snapshotReceived' && this.installed.add(id)),
+    );
+    const options = { snapshotEvery: { entries: 5 }, ...this.program(store) };
+    if (this.host === 'customReplica') {
+      const { reducer, initialState, snapshotEvery } = options;
+      const node = customReplica({
+        id,
+        initialVoters,
+        reducer,
+        initialState,
+        snapshotEvery,
+        store: store as never,
+        network: network as never,
+        clock: clock(times),
+        timeoutMs: 500,
+        onWarning: () => undefined,
+      });
+      node.status$.subscribe({ error });
+      return {
+        state: () => node.state,
+        dispatch: node.dispatch,
+        stop: () => node.stop().catch(error),
+      };
+    }
+    const machine = stateMachine(options);
+    const adapters = {
+      clock: clock(times),
+      storage: store.storage,
+      network,
+      stateMachine: machine.adapter,
+    };
+    const subscription = loop(raft({ id, initialVoters, ...store.recovered }), adapters).subscribe({
+      error,
+    });
+    return {
+      state: () => machine.state,
+      dispatch: machine.dispatch,
+      stop: () => (subscription.unsubscribe(), store.close()),
+    };
+  }
+}
+
+export const range = (from: number, to: number): number[] =>
+  Array.from({ length: to - from }, (_, at) => from + at);
