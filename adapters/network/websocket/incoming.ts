@@ -5,10 +5,8 @@ import type { Subscriber } from 'rxjs';
 import {
   defer,
   EMPTY,
-  finalize,
   map,
   Observable,
-  Subscription,
   switchMap,
   takeUntil,
   takeWhile,
@@ -23,31 +21,17 @@ import { messageCodec } from '../../codec/messages.js';
 import { DecodeError } from '../../codec/message-pack.js';
 import { errorMessage } from '../../errors.js';
 import type { DropCause, HandshakeFault } from '../network.js';
+import type { Connection } from './arrival.js';
+import { arrivalOf } from './arrival.js';
 import { pulse } from './connection.js';
-import { FairLimit } from '../fair-limit.js';
-import { addressOf } from './fair-limit.js';
+import type { Group } from './group.js';
 import type { Hello } from './handshake.js';
-import {
-  announcedAddress,
-  decodeHello,
-  encodeRejection,
-  encodeWelcome,
-  limitHandshakeBytes,
-  validateHello,
-} from './handshake.js';
+import { announcedAddress, encodeWelcome, validateHello } from './handshake.js';
 import type { PeerSocket, Settings } from './options.js';
 import { SnapshotConnection, SnapshotReceiver } from './snapshot.js';
 
-/** With the full interface of `ws`. */
-interface Connection extends PeerSocket {
-  readonly socket: WebSocket;
-}
-
 /** Its bytes, and whether it is binary. */
 type Frame = readonly [Uint8Array, boolean];
-
-/** An application may use close codes from 4000. */
-const rejectedCode = 4001;
 
 /** The error of `ws` for a frame over `maxPayload`. It then closes the connection. */
 const tooLongCode = 'WS_ERR_UNSUPPORTED_MESSAGE_LENGTH';
@@ -55,44 +39,35 @@ const tooLongCode = 'WS_ERR_UNSUPPORTED_MESSAGE_LENGTH';
 /**
  * Returns a function that emits what arrives on an accepted connection. A fault of the peer is
  * reported, and never errors the stream. A new connection of a peer for the same use closes the
- * older one. Unsubscribing closes the connection.
+ * older one. Unsubscribing closes the connection, unless it may be for another group.
  */
 export function acceptor<C, S>(
+  group: Group,
   settings: Settings<C, S>,
   receiver: SnapshotReceiver<S>,
 ): (opened: PeerSocket) => Observable<NetworkInput<C, S>> {
-  const { report, scheduler, handshakeTimeoutMs, maxPendingHandshakes } = settings;
+  const { report, scheduler, handshakeTimeoutMs } = settings;
   const newest = new Map<string, Subscriber<NetworkInput<C, S>>>();
-  const pendingHandshakes = new FairLimit(maxPendingHandshakes);
   return (opened) =>
     defer(() => {
       const connection = opened as Connection;
-      const { socket, request } = connection;
+      const { request } = connection;
+      const arrival = arrivalOf(connection);
       const reject = (from: NodeId | null, reason: HandshakeFault): Observable<never> => {
         const address = reason === 'sender' && announcedAddress(request.url);
         report({ type: 'refused', from, reason, ...(address && { address }) });
         const timeout$ = timer(handshakeTimeoutMs, scheduler);
-        return sendRejection(connection, reason).pipe(takeUntil(timeout$));
+        return arrival.reject(reason).pipe(takeUntil(timeout$));
       };
-      socket.on('error', () => undefined);
       if (request.headers.origin !== undefined) return reject(null, 'origin');
-      const address = addressOf(request.socket);
-      if (!pendingHandshakes.take(address)) return reject(null, 'overloaded');
-      const handshake = new Subscription(() => pendingHandshakes.add(address, -1));
-      const endLimit = limitHandshakeBytes(request.socket, () => {
-        report({ type: 'refused', from: null, reason: 'malformed' });
-        socket.terminate();
-      });
-      handshake.add(endLimit);
-      const onTimeout = (): Observable<never> => {
-        report({ type: 'refused', from: null, reason: 'late' });
+      const cut = (reason: HandshakeFault): Observable<never> => {
+        report({ type: 'refused', from: null, reason });
         return EMPTY;
       };
-      return firstFrame(socket).pipe(
-        timeout({ first: handshakeTimeoutMs, scheduler, with: onTimeout }),
-        switchMap(([frame, isBinary]) => {
-          endLimit();
-          const hello = decodeHello(frame, isBinary);
+      return arrival.greetingFor(group).pipe(
+        timeout({ first: handshakeTimeoutMs, scheduler, with: () => cut('late') }),
+        switchMap((hello) => {
+          if (hello === 'tooLong') return cut('malformed');
           if (typeof hello === 'string') return reject(null, hello);
           const { tls } = settings;
           // The certificate says for which node the connection may speak, not the peer.
@@ -101,37 +76,15 @@ export function acceptor<C, S>(
           const check = settings.lineage?.checkOf(hello.from, lineage) ?? (() => null);
           const fault = isForeign ? 'certificate' : (validateHello(hello, settings) ?? check());
           if (fault !== null) return reject(hello.from, fault);
-          handshake.unsubscribe();
+          arrival.accept();
           return inputsOf(connection, hello, { newest, receiver }, settings).pipe(
             // The peer learns the reason when it dials again.
             map((input) => (check() === null ? input : null)),
             takeWhile((input) => input !== null),
           );
         }),
-        finalize(() => handshake.unsubscribe()),
       );
     });
-}
-
-/** Emits once, and completes when the socket is closed. Unsubscribing closes it. */
-function firstFrame(socket: WebSocket): Observable<Frame> {
-  return new Observable((subscriber) => {
-    socket.on('close', () => subscriber.complete());
-    socket.once('message', (data, isBinary) => subscriber.next([data as Buffer, isBinary]));
-    if (socket.readyState === socket.CLOSED) subscriber.complete();
-    return () => socket.terminate();
-  });
-}
-
-/** Completes when the peer has closed the connection. Unsubscribing cuts it. */
-function sendRejection({ socket, request }: Connection, reason: HandshakeFault): Observable<never> {
-  return new Observable((subscriber) => {
-    subscriber.add(limitHandshakeBytes(request.socket, () => socket.terminate()));
-    socket.on('close', () => subscriber.complete());
-    socket.send(encodeRejection(reason), () => undefined);
-    socket.close(rejectedCode, reason);
-    return () => socket.terminate();
-  });
 }
 
 /** What the connections of a node have in common. */

@@ -5,22 +5,22 @@
  */
 import type { IncomingMessage, Server } from 'node:http';
 
-import type { Observable, OperatorFunction } from 'rxjs';
-import { finalize, mergeMap, share } from 'rxjs';
+import type { OperatorFunction } from 'rxjs';
+import { finalize, mergeMap, Observable, share } from 'rxjs';
 import type { NetworkAction } from '../../../lib/action.js';
 import type { NetworkInput } from '../../../lib/input.js';
 import type { NodeId } from '../../../lib/position.js';
 import type { Transport } from '../network.js';
 import { messageCodec } from '../../codec/messages.js';
 import { networkOperator } from '../network.js';
-import { peerPath } from './connection.js';
+import { Group, joinServer, subscribeAs } from './group.js';
 import { acceptor } from './incoming.js';
 import type { PeerSocket, Settings, WebsocketNetworkOptions } from './options.js';
 import { defaultMaxFrameBytes, settingsOf } from './options.js';
 import type { PeerLink } from './outgoing.js';
 import { peerLink } from './outgoing.js';
+import { peerSockets } from './peer-route.js';
 import { SnapshotReceiver, transferSnapshot } from './snapshot.js';
-import { acceptSockets } from './upgrade.js';
 
 export { EntryTooLarge } from '../../codec/messages.js';
 export type { HandshakeFault, NetworkEvent, UnsentReason } from '../network.js';
@@ -72,10 +72,14 @@ export function websocketNetwork<C, S>(
     return {
       ...peerLinks(settings),
       transfer: (install) => transferSnapshot(install, settings),
-      input$: settings.sockets.pipe(
-        mergeMap(acceptor(settings, receiver)),
-        finalize(() => void receiver.close().catch(() => undefined)),
-      ),
+      input$: new Observable((subscriber) => {
+        const group = new Group(settings, defaulted, subscriber);
+        const input$ = settings.sockets.pipe(
+          mergeMap(acceptor(group, settings, receiver)),
+          finalize(() => void receiver.close().catch(() => undefined)),
+        );
+        subscribeAs(group, () => input$.subscribe(subscriber));
+      }),
     };
   });
 }
@@ -121,7 +125,7 @@ export interface AcceptPeersOptions {
   /**
    * The largest frame in bytes. A longer one closes its connection. Default 16 MiB, like the
    * network's
-   * `maxFrameBytes`.
+   * `maxFrameBytes`. It must be the same for all `acceptPeers` on one server.
    */
   readonly maxPayload?: number;
   /** Whether the sender is a node: others can't open a connection. Default: always true. */
@@ -130,16 +134,28 @@ export interface AcceptPeersOptions {
 
 /**
  * The WebSockets that peers open on the path `/peer` of an HTTP server. Requests with an `Origin`
- * header are refused, because they come from a web page. Never completes. Unsubscribing closes all
- * connections. All subscribers share them.
+ * header are refused, because they come from a web page. Never completes. All subscribers on one
+ * server share the connections, which close when the last one unsubscribes.
+ *
+ * Several groups can run on one port. Give each `websocketNetwork` its own `cluster`, and either the
+ * same `acceptPeers(server)` or one each. `examples/groups.mjs` routes keys to such groups.
+ *
+ * - Each connection goes to the group that its handshake names, so groups start and stop
+ *   independently. If no running group has that name, all report `refused` with the reason `cluster`.
+ * - A group gets only the connections that its own `isPeer` admits.
+ * - The `maxPendingHandshakes` of the groups add up.
+ * - An `acceptPeers` errors with a RangeError if a running one has another `maxPayload`.
+ * - A network errors with a RangeError if a running one has the same `cluster` and `id`. That happens
+ *   in the next turn of the event loop, so a restart may start the new one first. If the two share a
+ *   stream of your own, such as a Subject, it happens when a peer connects.
  */
 export function acceptPeers(
   server: Server,
   { maxPayload = defaultMaxFrameBytes, isPeer = () => true }: AcceptPeersOptions = {},
 ): Observable<PeerSocket> {
-  const refuse = (request: IncomingMessage): string | null => {
-    if (request.headers.origin !== undefined) return '403 Forbidden: web pages can not be peers';
-    return isPeer(request) ? null : '401 Unauthorized: a peer needs the certificate of a node';
-  };
-  return acceptSockets(server, { path: peerPath, maxPayload, refuse }).pipe(share());
+  const socket$ = peerSockets(server, maxPayload, isPeer).pipe(share());
+  return new Observable((subscriber) => {
+    subscriber.add(joinServer(server));
+    return socket$.subscribe(subscriber);
+  });
 }
