@@ -81,6 +81,35 @@ it('cron: every firing runs once, also after the leader was killed', async () =>
   expect(new Set(seconds).size).toBe(seconds.length);
 });
 
+it('groups: each key stays in its group and keeps its count, while processes are killed', async () => {
+  const all = ['a', 'b', 'c'].map((id) => run('groups', id));
+  const groups = { '/help': 0, '/shop': 1, '/': 2, '/cart': 2, '/blog': 3 };
+  const countsOf = (key: string, group: number): number[] =>
+    all
+      .flatMap(({ lines }) => lines)
+      .filter((line) => line.startsWith(`visits-${group} counts ${key}: `))
+      .map((line) => Number(line.split(': ')[1]));
+  const allCounts = (): number[][] => Object.entries(groups).map((pair) => countsOf(...pair));
+  const expectProgress = async (): Promise<void> => {
+    const before = allCounts();
+    const hasGrown = (): boolean =>
+      allCounts().every(({ length }, at) => length > (before[at]?.length ?? 0) + 1);
+    await expect.poll(hasGrown, pollOptions).toBe(true);
+  };
+  const kill = async (at: number): Promise<void> => {
+    const child = all[at]?.child as ChildProcess;
+    child.kill('SIGKILL');
+    await once(child, 'close');
+  };
+  await expectProgress();
+  await kill(0);
+  all.push(run('groups', 'a'));
+  // From now on, each group needs the restarted process for its majority.
+  await kill(1);
+  await expectProgress();
+  for (const counts of allCounts()) expect(new Set(counts).size).toBe(counts.length);
+});
+
 it('lock: tokens grow from holder to holder', async () => {
   const seen: number[] = [];
   const all = ['a', 'b', 'c'].map((id) => run('lock', id));
