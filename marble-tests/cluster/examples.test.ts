@@ -81,7 +81,7 @@ it('cron: every firing runs once, also after the leader was killed', async () =>
   expect(new Set(seconds).size).toBe(seconds.length);
 });
 
-it('groups: each key stays in its group and keeps its count, while processes are killed', async () => {
+it('groups: each key stays in its group and keeps its count, also after a kill', async () => {
   const all = ['a', 'b', 'c'].map((id) => run('groups', id));
   const groups = { '/help': 0, '/shop': 1, '/': 2, '/cart': 2, '/blog': 3 };
   const countsOf = (key: string, group: number): number[] =>

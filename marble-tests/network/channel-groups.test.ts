@@ -64,7 +64,7 @@ it.each<[string, () => Channels | Promise<Channels>]>([
   for (const { term, b } of groups) {
     const config = clusterOf(['a', 'b']);
     const snapshot = { position: { term, index: 5 }, config, data: dataOf(term) };
-    b.action$.next({ type: 'installSnapshot', to: 'a', term, snapshot } as Action);
+    b.action$.next({ type: 'installSnapshot', to: 'a', term, snapshot });
   }
   await until(() => groups.every(({ b }) => b.inputs.length > 0), 'the end of both transfers');
   for (const { term, a, b } of groups) {

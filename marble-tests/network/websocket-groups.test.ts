@@ -115,7 +115,7 @@ describe.each([...onAcceptPeers, ...onOwnStream])('groups on %s', (_, sharing) =
       const snapshot = { position: { term, index: 5 }, config, data: Uint8Array.of(term) };
       b.send('a', vote('b', term));
       await until(() => group.inputs.length > 0, 'the message');
-      b.action$.next({ type: 'installSnapshot', to: 'a', term, snapshot } as Action);
+      b.action$.next({ type: 'installSnapshot', to: 'a', term, snapshot });
       await until(() => b.inputs.length > 0, 'the end of the transfer');
       expect(b.events.map(({ type }) => type)).toEqual(['connected']);
     }

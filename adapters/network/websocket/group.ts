@@ -25,7 +25,7 @@ export class Group {
 
   /**
    * Errors this group if another network with its cluster and id is among `earlier`, and still runs
-   * in the next turn. A restart may subscribe to the new network before it unsubscribes the old one.
+   * in the next turn. A restart may subscribe to the new network before it ends the old one.
    */
   checkName(earlier: Iterable<Group>): void {
     const { cluster, id } = this.settings;

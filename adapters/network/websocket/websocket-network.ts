@@ -137,17 +137,17 @@ export interface AcceptPeersOptions {
  * header are refused, because they come from a web page. Never completes. All subscribers on one
  * server share the connections, which close when the last one unsubscribes.
  *
- * Several groups can run on one port. Give each `websocketNetwork` its own `cluster`, and either the
- * same `acceptPeers(server)` or one each. `examples/groups.mjs` routes keys to such groups.
+ * Several groups can run on one port. Give each `websocketNetwork` its own `cluster`, and either
+ * the same `acceptPeers(server)` or one each. `examples/groups.mjs` routes keys to such groups.
  *
  * - Each connection goes to the group that its handshake names, so groups start and stop
- *   independently. If no running group has that name, all report `refused` with the reason `cluster`.
+ *   independently. If no running group has that name, all report `refused`.
  * - A group gets only the connections that its own `isPeer` admits.
  * - The `maxPendingHandshakes` of the groups add up.
  * - An `acceptPeers` errors with a RangeError if a running one has another `maxPayload`.
- * - A network errors with a RangeError if a running one has the same `cluster` and `id`. That happens
- *   in the next turn of the event loop, so a restart may start the new one first. If the two share a
- *   stream of your own, such as a Subject, it happens when a peer connects.
+ * - A network errors with a RangeError if a running one has the same `cluster` and `id`. That
+ *   happens in the next turn of the event loop, so a restart may start the new one first. If the
+ *   two share a stream of your own, such as a Subject, it happens when a peer connects.
  */
 export function acceptPeers(
   server: Server,
