@@ -1,5 +1,5 @@
 /** The server of rooms: it passes each frame on to the other clients of the room. It needs Node. */
-import type { Server } from 'node:http';
+import type { IncomingMessage, Server } from 'node:http';
 import { createServer } from 'node:http';
 import { Server as TlsServer } from 'node:tls';
 import type { Subscriber } from 'rxjs';
@@ -77,8 +77,9 @@ export function relay(options: RelayOptions = {}): Observable<RelayEvent> {
 
 /** Opens a server that ends with the subscriber. */
 function ownServer({ host, port }: Address, subscriber: Subscriber<RelayEvent>): Server {
-  const server = createServer(httpTimeouts, (_, response) => {
-    response.writeHead(426, { 'content-type': 'text/plain', connection: 'close' });
+  const server = createServer(httpTimeouts, (request, response) => {
+    const status = isHealthCheck(request) ? 200 : 426;
+    response.writeHead(status, { 'content-type': 'text/plain', connection: 'close' });
     response.end('This is a relay of rxraft. Connect to it with a WebSocket.\n');
   });
   server.on('error', (error) => {
@@ -87,6 +88,19 @@ function ownServer({ host, port }: Address, subscriber: Subscriber<RelayEvent>):
   });
   subscriber.add(() => server.close().closeAllConnections());
   return server.listen(port, host, backlog);
+}
+
+/** Those of a node, and the usual ones of load balancers and hosting platforms. */
+const healthPaths: readonly string[] = ['/livez', '/readyz', '/health', '/ready', '/healthz', '/'];
+
+/** HAProxy sends OPTIONS. */
+const healthMethods: readonly string[] = ['GET', 'HEAD', 'OPTIONS'];
+
+function isHealthCheck({ method = '', url = '', headers }: IncomingMessage): boolean {
+  const [path = ''] = url.split('?');
+  // A handshake arrives here if a proxy has dropped its header Upgrade.
+  const isHandshake = headers['sec-websocket-key'] !== undefined;
+  return healthMethods.includes(method) && healthPaths.includes(path) && !isHandshake;
 }
 
 /** A relay on all paths would take the connections of other endpoints, whose paths are unknown. */

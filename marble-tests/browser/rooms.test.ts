@@ -59,7 +59,7 @@ async function startWithTickets() {
   const admit = ({ url = '' }) => Promise.resolve(url.endsWith(`?ticket=${ticket}`));
   const running = relay({ listen, admit }).subscribe();
   onTestFinished(() => running.unsubscribe());
-  await expect.poll(() => fetch(`http://${listen}`).then(({ status }) => status)).toBe(426);
+  await expect.poll(() => fetch(`http://${listen}`).then(({ status }) => status)).toBe(200);
   return async () => {
     ticket += 1;
     running.unsubscribe();

@@ -1,6 +1,7 @@
 /** The relay on real sockets: forwarding, admission, servers and teardown. */
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
+import { request } from 'node:http';
 import { connect } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { inspect } from 'node:util';
@@ -262,6 +263,34 @@ describe('with its own server', () => {
     await expect(failure).rejects.toThrow(ListenError);
     await expect(failure).rejects.toThrow(`${listen} is in use: is this relay running already?`);
     expect(await (await fetch(`http://${listen}`)).text()).toContain('with a WebSocket');
+  });
+
+  it.each<[string, string, number, Record<string, string>?]>([
+    ['GET', '/', 200],
+    ['HEAD', '/', 200],
+    ['OPTIONS', '/', 200],
+    ['GET', '/livez', 200],
+    ['GET', '/readyz?exclude=migrations', 200],
+    ['GET', '/health', 200],
+    ['GET', '/healthz', 200],
+    ['HEAD', '/ready', 200],
+    ['GET', '/', 200, { connection: 'Upgrade', upgrade: 'h2c' }],
+    ['GET', '/game-7', 426],
+    ['POST', '/', 426],
+    // A proxy has dropped the header Upgrade.
+    ['GET', '/', 426, { 'sec-websocket-key': 'dGhlIHNhbXBsZSBub25jZQ==' }],
+  ])('answers %s %s with %i, given the headers %j', async (method, path, status, headers = {}) => {
+    const [listen = ''] = await freeAddresses(1);
+    await TestRelay.start({ listen });
+    const asking = request(`http://${listen}${path}`, { method, headers }).end();
+    const [response] = (await once(asking, 'response')) as [IncomingMessage];
+    expect(response.resume().statusCode).toBe(status);
+  });
+
+  it('has rooms at the paths of health checks', async () => {
+    const [listen = ''] = await freeAddresses(1);
+    await TestRelay.start({ listen });
+    expect(await answer(`ws://${listen}/livez`)).toBe('open');
   });
 
   it.each<[string, object]>([
