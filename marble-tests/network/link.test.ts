@@ -25,12 +25,12 @@ import { marbles } from '../marbles.js';
 import { pass } from '../stepped-time.js';
 
 /** A relay without other clients. Each step takes 10 ms. */
-function fakeRelay(answersPings: boolean) {
+function fakeRelay(answersPings: boolean, openEvent = (target: object): unknown => ({ target })) {
   const relay = { state: 'up' as 'up' | 'down' | 'frozen', urls: [] as string[] };
   const sockets = new Set<FakeSocket>();
   class FakeSocket {
     readyState = 0;
-    onopen?: (event: object) => void;
+    onopen?: (event: unknown) => void;
     onclose?: (event: object) => void;
     onmessage?: (event: object) => void;
 
@@ -41,7 +41,7 @@ function fakeRelay(answersPings: boolean) {
         if (relay.state === 'down') this.onclose?.({ code: 1006 });
         if (relay.state !== 'up') return;
         this.readyState = 1;
-        this.onopen?.({ target: this });
+        this.onopen?.(openEvent(this));
       });
     }
 
@@ -153,6 +153,19 @@ describe('a lone page', () => {
     }),
   );
 });
+
+it.each<[string, (target: object) => unknown]>([
+  ['an event with a target', (target) => ({ target })],
+  ['an event whose target is null', () => new Event('open')],
+  ['an object without a target', () => ({})],
+  ['no event', () => undefined],
+])('a class of sockets may open with %s', (_, openEvent) =>
+  marbles((m) => {
+    const { options } = fakeRelay(true, openEvent);
+    const channel$ = webSocketChannel(url, options).pipe(map(() => 'c'));
+    m.expect(channel$, '^ 30s !').toBeObservable('20ms c');
+  })(),
+);
 
 describe('a function for the URL', () => {
   beforeEach(() => void vi.useFakeTimers());

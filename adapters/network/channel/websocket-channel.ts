@@ -55,10 +55,15 @@ function checked(url: RelayUrl): string {
 }
 
 function connect(url$: Observable<RelayUrl>, WebSocketCtor: SocketClass): Socket {
-  const opened$ = new Subject<Event>();
+  const opened$ = new Subject<Event | undefined>();
   let socket$: WebSocketSubject<unknown> | undefined;
-  let socket: (EventTarget & { terminate?(): void }) | null = null;
-  opened$.subscribe(({ target }) => (socket = target));
+  let isOpen = false;
+  let socket: (EventTarget & { terminate?(): void }) | null | undefined;
+  opened$.subscribe((event) => {
+    isOpen = true;
+    // A class of the user may pass no target, or no event.
+    socket = event?.target;
+  });
   const open = (url: RelayUrl): WebSocketSubject<unknown> =>
     (socket$ = webSocket<unknown>({
       url: checked(url),
@@ -76,7 +81,7 @@ function connect(url$: Observable<RelayUrl>, WebSocketCtor: SocketClass): Socket
       finalize(() => socket?.terminate?.()),
     ),
     send: (text) => {
-      if (socket !== null) socket$?.next(text);
+      if (isOpen) socket$?.next(text);
     },
   };
 }
