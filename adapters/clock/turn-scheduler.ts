@@ -9,6 +9,7 @@ import { withoutContext } from './start-context.js';
  * by a timer where both are missing. Work with a delay runs after at least that many milliseconds.
  * A delay of 2^31 or more throws a RangeError, because a timer would fire at once. `now()` is
  * `performance.now()`, because the wall clock can jump. In a marble diagram, its time is virtual.
+ * In a hidden tab of Chromium, work with a delay is up to a second late, instead of a minute.
  *
  * A microtask would run too early to batch inputs: Node runs microtasks after each socket that it
  * reads. Scheduled work keeps a Node process alive until it has run or is unsubscribed.
@@ -68,6 +69,12 @@ export function isTurnScheduler(scheduler: SchedulerLike | null): boolean {
 /** The time of day, for deadlines that outlive a process. In virtual time, that time. */
 export function wallClockOf(scheduler: SchedulerLike): () => number {
   return isTurnScheduler(scheduler) ? () => Date.now() : () => Math.floor(scheduler.now());
+}
+
+/** Not `document.hidden`, which is true in jsdom. */
+export function isPageHidden(): boolean {
+  const { document } = globalThis as { readonly document?: { readonly visibilityState: string } };
+  return document?.visibilityState === 'hidden';
 }
 
 function schedulerOn(timers: Timers): SchedulerLike {
@@ -135,8 +142,32 @@ function later(timers: Timers, task: () => void, delay: number): Cancel {
   if (delay > maxDelayMs) throw new RangeError(`a delay of ${delay} ms is too long for a timer`);
   // Browsers refuse to run them as methods of another object.
   const { setTimeout, clearTimeout } = timers;
+  if (delay > 0 && isPageHidden()) return unchainedTimer(timers, task, delay);
   const timer = setTimeout(task, delay);
   return () => clearTimeout(timer);
+}
+
+/**
+ * In a hidden tab, Chromium delays a timer by up to a minute if a chain of timers has set it. So
+ * this sets the timer again in the next turn, which belongs to no chain. The first timer is for
+ * fake timers, which do not wait for that turn.
+ */
+function unchainedTimer(timers: Timers, task: () => void, delay: number): Cancel {
+  const { setTimeout, clearTimeout } = timers;
+  let isPending = true;
+  let timer = setTimeout(() => {
+    isPending = false;
+    task();
+  }, delay);
+  // The promise keeps the caller's zone of Angular.
+  void new Promise<void>((resolve) => later(timers, resolve, 0)).then(() => {
+    clearTimeout(timer);
+    if (isPending) timer = setTimeout(task, delay);
+  });
+  return () => {
+    isPending = false;
+    clearTimeout(timer);
+  };
 }
 
 /** Opened at its first use, so that an import opens nothing. */

@@ -8,10 +8,8 @@ import {
   map,
   merge,
   observeOn,
-  repeat,
   ReplaySubject,
   Subject,
-  timer,
 } from 'rxjs';
 import type { Action } from '../../lib/action.js';
 import type { ClusterConfig } from '../../lib/cluster-config.js';
@@ -21,6 +19,7 @@ import type { Input } from '../../lib/input.js';
 import type { NodeId } from '../../lib/position.js';
 import { hasQuorum } from '../../lib/quorum.js';
 import { ofType, shareNode } from '../../lib/selectors.js';
+import { ticks } from '../clock/ticks.js';
 import { fingerprintOf } from '../codec/fingerprint.js';
 import { byteCodec } from '../codec/values.js';
 import { Overloaded } from '../errors.js';
@@ -153,8 +152,7 @@ export class RunningMember<State, Command, Result> {
     this.action$ = node.action$.pipe(shareNode());
     const { presence, program } = this;
     const { tracker, stored, scheduler: upkeep } = node;
-    // A hidden tab delays a timer by a minute if another timer has set it.
-    const tick$ = timer(tickMs, upkeep).pipe(observeOn(upkeep), repeat());
+    const tick$ = ticks(tickMs, upkeep, observeOn(upkeep));
     const change$ = merge(tracker.status$, presence.changed$).pipe(auditTime(0, upkeep));
     // The others wait for these changes, so they are announced before the next tick.
     const news$ = change$.pipe(

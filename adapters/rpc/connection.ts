@@ -3,7 +3,8 @@
  * node does not accept it in time, or stops responding.
  */
 import type { Observable, SchedulerLike } from 'rxjs';
-import { interval, Subscription, timer } from 'rxjs';
+import { Subscription, timer } from 'rxjs';
+import { ticks } from '../clock/ticks.js';
 import { currentScheduler } from '../clock/turn-scheduler.js';
 import { DecodeError } from '../codec/values.js';
 import { errorMessage, ConnectionLost } from '../errors.js';
@@ -294,12 +295,14 @@ export class SocketConnection<Request, Answer extends Typed> {
     const { pingMs = 1500, isPatient } = this.options;
     let before = 0;
     let silentTicks = 0;
-    return interval(pingMs / ticksPerPing, this.scheduler).subscribe(() => {
+    return ticks(pingMs / ticksPerPing, this.scheduler).subscribe((periods) => {
       const received = this.frames + (this.tcpSocket?.bytesRead ?? 0);
-      silentTicks = received === before && !this.requests.isIdle ? silentTicks + 1 : 0;
+      // The time for an answer begins with the ping.
+      const counted = silentTicks === 0 ? 1 : silentTicks + periods;
+      silentTicks = received === before && !this.requests.isIdle ? counted : 0;
       before = received;
       if (silentTicks === 1) this.ping();
-      if (silentTicks > ticksPerPing && isPatient?.() !== true)
+      if (silentTicks >= ticksPerPing + 1 && isPatient?.() !== true)
         this.close('the node does not respond', 'silent');
     });
   }

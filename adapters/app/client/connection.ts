@@ -1,6 +1,7 @@
 /** Keeps a client connected to one of the nodes, and leaves a node that is silent. */
 import type { SchedulerLike } from 'rxjs';
-import { interval, Subscription } from 'rxjs';
+import { Subscription } from 'rxjs';
+import { ticks } from '../../clock/ticks.js';
 import type { AliveFrame, ServerFrame } from '../wire/frames.js';
 import { closeCodes, randomId } from '../wire/frames.js';
 
@@ -145,7 +146,7 @@ export class Connection {
       this.reconnect(`${socket.awaited?.() ?? 'the server'} does not answer`);
     };
     own.add(() => socket.close());
-    own.add(interval(checkMs, this.scheduler).subscribe(check));
+    own.add(ticks(checkMs, this.scheduler).subscribe(check));
   }
 }
 

@@ -1,6 +1,8 @@
 /** A channel to all nodes at a relay. Each reconnection emits a new one. */
-import { asyncScheduler, interval, Observable, retry, type SchedulerLike, timer } from 'rxjs';
+import { Observable, retry, type SchedulerLike, timer } from 'rxjs';
 import type { NodeId } from '../../../lib/position.js';
+import { ticks } from '../../clock/ticks.js';
+import { turnScheduler } from '../../clock/turn-scheduler.js';
 import { errorMessage } from '../../errors.js';
 import type { Channel, Listener, PeerChannel } from '../../network/channel/options.js';
 import { valueCodec } from '../../codec/values.js';
@@ -26,7 +28,7 @@ const values = valueCodec<unknown>();
 /** @deprecated Run nodes on servers, and `rxraft/client` in pages. */
 export function relayedChannel(options: RelayedChannelOptions): Observable<PeerChannel> {
   const { reconnectMs = { minimum: 50, maximum: 2000 }, random = Math.random } = options;
-  const { scheduler = asyncScheduler } = options;
+  const { scheduler = turnScheduler } = options;
   const afterLoss = (error: unknown, failures: number): Observable<unknown> => {
     options.onLost?.(errorMessage(error));
     return timer(backoffMs(failures, { reconnectDelayMs: reconnectMs, random }), scheduler);
@@ -35,7 +37,7 @@ export function relayedChannel(options: RelayedChannelOptions): Observable<PeerC
 }
 
 function connection(options: RelayedChannelOptions): Observable<PeerChannel> {
-  const { url, cluster, id, token = '', scheduler = asyncScheduler } = options;
+  const { url, cluster, id, token = '', scheduler = turnScheduler } = options;
   const {
     maxBufferedBytes = 32 << 20,
     silenceMs = 10_000,
@@ -75,7 +77,7 @@ function connection(options: RelayedChannelOptions): Observable<PeerChannel> {
       const value = valueIn(data);
       for (const listener of listeners) listener({ data: value });
     };
-    const silence = interval(silenceMs, scheduler).subscribe(() => {
+    const silence = ticks(silenceMs, scheduler).subscribe(() => {
       if (!isHeard) lose('silent');
       isHeard = false;
     });

@@ -1,8 +1,9 @@
 /** A channel on a Subject that sends what it is given, and emits what it receives. */
 import type { SchedulerLike } from 'rxjs';
-import { BehaviorSubject, defer, interval, Observable, observeOn, retry, timer } from 'rxjs';
+import { BehaviorSubject, defer, Observable, observeOn, retry, timer } from 'rxjs';
 import type { NodeId } from '../../../lib/position.js';
 import { endingWithDiagram, upkeepOf } from '../../clock/node-time.js';
+import { ticks } from '../../clock/ticks.js';
 import { backoffMs, checkNumbers } from '../network.js';
 import { channelsWith } from './link.js';
 import type { Channel, Listener, PeerChannel } from './options.js';
@@ -162,11 +163,12 @@ function connection(
       else if (text.kind === 'ping') send('pong', [text.sender]);
       else if (text.fields[0] === sender) ticksWithoutPong = 0;
     };
-    const onTick = (): void => {
-      silentTicks += 1;
-      ticksWithoutPong += 1;
+    const onTick = (periods: number): void => {
+      // A late tick of a hidden tab must not use up the time for an answer before the ping is sent.
+      silentTicks += silentTicks > 1 ? periods : 1;
+      ticksWithoutPong += Math.min(periods, ticksPerSilence);
       if (silentTicks >= ticksUntilAnswer) report(!isOpening && !doesRelayAnswer);
-      if (silentTicks > ticksPerSilence || ticksWithoutPong > maxTicksWithoutPong) {
+      if (silentTicks >= ticksPerSilence + 1 || ticksWithoutPong > maxTicksWithoutPong) {
         lose(new Silence(isOpening ? 'no connection' : silence));
       } else if (!isOpen || silentTicks > 1 || ticksWithoutPong > ticksPerSilence) send('ping');
     };
@@ -179,7 +181,7 @@ function connection(
     // A plain Subject would deliver an answer while its question is still being sent.
     const data$ = defer(() => socket.data$).pipe(observeOn(scheduler));
     subscriber.add(data$.subscribe({ next: onData, error: lose, complete: () => lose('closed') }));
-    subscriber.add(interval(silenceMs / ticksPerSilence, scheduler).subscribe(onTick));
+    subscriber.add(ticks(silenceMs / ticksPerSilence, scheduler).subscribe(onTick));
     send('ping');
   });
 }
