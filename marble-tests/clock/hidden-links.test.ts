@@ -14,6 +14,7 @@ import {
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import { Presence } from '../../adapters/room/presence.js';
 import { room } from '../../adapters/room/room.js';
+import type { WebSocketClass } from '../../adapters/rpc/connection.js';
 import { webDialer } from '../../adapters/rpc/connection.js';
 import { RpcClient } from '../../adapters/rpc/client.js';
 import { memoryStore } from '../../adapters/storage/memory-store.js';
@@ -66,6 +67,8 @@ function openTab(tab: Tab, pause = { from: 0, to: 0 }): void {
   vi.spyOn(Math, 'random').mockReturnValue(0);
 }
 
+type SocketClass = typeof WebSocket & WebSocketClass;
+
 const second = () => Math.round(performance.now() / 1000);
 const hold = (running: Subscription) => onTestFinished(() => running.unsubscribe());
 const url = 'ws://127.0.0.1:1';
@@ -84,14 +87,15 @@ function silentServer() {
       setImmediate(() => this.onopen?.({ target: this }));
     }
   }
-  return { dials, webSocket: Socket as unknown as typeof WebSocket };
+  return { dials, webSocket: Socket as unknown as SocketClass };
 }
 
-const clients: Record<string, (webSocket: typeof WebSocket) => void> = {
+const clients: Record<string, (webSocket: SocketClass) => void> = {
   'a channel': (webSocket) => hold(webSocketChannel(url, { webSocket }).subscribe()),
   'a channel with a short silenceMs': (webSocket) =>
     hold(webSocketChannel(url, { webSocket, silenceMs: 2000 }).subscribe()),
   'a channel of 0.1': (WebSocket) =>
+    // eslint-disable-next-line @typescript-eslint/no-deprecated -- pages of 0.1 still use it
     hold(relayedChannel({ url, cluster: 'c', id: 'a', WebSocket }).subscribe()),
   'the client of an app': (webSocket) => onTestFinished(connect(url, { webSocket }).close),
   'a watch': (webSocket) => {
