@@ -95,7 +95,6 @@ const clients: Record<string, (webSocket: SocketClass) => void> = {
   'a channel with a short silenceMs': (webSocket) =>
     hold(webSocketChannel(url, { webSocket, silenceMs: 2000 }).subscribe()),
   'a channel of 0.1': (WebSocket) =>
-    // eslint-disable-next-line @typescript-eslint/no-deprecated -- pages of 0.1 still use it
     hold(relayedChannel({ url, cluster: 'c', id: 'a', WebSocket }).subscribe()),
   'the client of an app': (webSocket) => onTestFinished(connect(url, { webSocket }).close),
   'a watch': (webSocket) => {
