@@ -5,7 +5,6 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 
 import { connect } from '../../adapters/app/client/connect.js';
 import { ticks } from '../../adapters/clock/ticks.js';
 import { turnScheduler } from '../../adapters/clock/turn-scheduler.js';
-import { relayedChannel } from '../../adapters/compat/relay/relayed-channel.js';
 import { watchThroughReconnects } from '../../adapters/key-value/watch-client.js';
 import {
   subjectChannel,
@@ -94,8 +93,6 @@ const clients: Record<string, (webSocket: SocketClass) => void> = {
   'a channel': (webSocket) => hold(webSocketChannel(url, { webSocket }).subscribe()),
   'a channel with a short silenceMs': (webSocket) =>
     hold(webSocketChannel(url, { webSocket, silenceMs: 2000 }).subscribe()),
-  'a channel of 0.1': (WebSocket) =>
-    hold(relayedChannel({ url, cluster: 'c', id: 'a', WebSocket }).subscribe()),
   'the client of an app': (webSocket) => onTestFinished(connect(url, { webSocket }).close),
   'a watch': (webSocket) => {
     const urls = [url, `${url}0`, `${url}1`, `${url}2`];
@@ -112,7 +109,6 @@ describe('after a silence', () => {
   it.each<[string, Record<'visible' | 'hidden', number[]>]>([
     ['a channel', { visible: [0, 11, 22, 33], hidden: [0, 13, 26, 39] }],
     ['a channel with a short silenceMs', { visible: [0, 2, 4, 7], hidden: [0, 5, 10, 15] }],
-    ['a channel of 0.1', { visible: [0, 20, 40, 60], hidden: [0, 22, 44, 66] }],
     ['the client of an app', { visible: [0, 6, 14, 26], hidden: [0, 8, 18, 32] }],
     ['a watch', { visible: [0, 2, 4, 6], hidden: [0, 4, 8, 12] }],
   ])('%s connects again in these seconds', async (name, { visible, hidden }) => {

@@ -1,8 +1,6 @@
 /** A channel to all nodes at a relay. Each reconnection emits a new one. */
-import { Observable, retry, type SchedulerLike, timer } from 'rxjs';
+import { asyncScheduler, interval, Observable, retry, type SchedulerLike, timer } from 'rxjs';
 import type { NodeId } from '../../../lib/position.js';
-import { ticks } from '../../clock/ticks.js';
-import { turnScheduler } from '../../clock/turn-scheduler.js';
 import { errorMessage } from '../../errors.js';
 import type { Channel, Listener, PeerChannel } from '../../network/channel/options.js';
 import { valueCodec } from '../../codec/values.js';
@@ -28,7 +26,7 @@ const values = valueCodec<unknown>();
 /** @deprecated Run nodes on servers, and `rxraft/client` in pages. */
 export function relayedChannel(options: RelayedChannelOptions): Observable<PeerChannel> {
   const { reconnectMs = { minimum: 50, maximum: 2000 }, random = Math.random } = options;
-  const { scheduler = turnScheduler } = options;
+  const { scheduler = asyncScheduler } = options;
   const afterLoss = (error: unknown, failures: number): Observable<unknown> => {
     options.onLost?.(errorMessage(error));
     return timer(backoffMs(failures, { reconnectDelayMs: reconnectMs, random }), scheduler);
@@ -37,7 +35,7 @@ export function relayedChannel(options: RelayedChannelOptions): Observable<PeerC
 }
 
 function connection(options: RelayedChannelOptions): Observable<PeerChannel> {
-  const { url, cluster, id, token = '', scheduler = turnScheduler } = options;
+  const { url, cluster, id, token = '', scheduler = asyncScheduler } = options;
   const {
     maxBufferedBytes = 32 << 20,
     silenceMs = 10_000,
@@ -77,7 +75,7 @@ function connection(options: RelayedChannelOptions): Observable<PeerChannel> {
       const value = valueIn(data);
       for (const listener of listeners) listener({ data: value });
     };
-    const silence = ticks(silenceMs, scheduler).subscribe(() => {
+    const silence = interval(silenceMs, scheduler).subscribe(() => {
       if (!isHeard) lose('silent');
       isHeard = false;
     });
