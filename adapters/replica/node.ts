@@ -46,7 +46,9 @@ export interface RunningNode {
 }
 
 /** `progress$` notes an index when its commands have run. The loop would do so before that. */
-const notedWhenApplied: CommitNotes = { noteCommitted: () => undefined };
+function withoutCommitNotes<Storage extends object>(storage: Storage): Storage & CommitNotes {
+  return Object.assign(storage, { noteCommitted: () => undefined });
+}
 
 export function buildNode<S>(
   parts: NodeParts,
@@ -116,7 +118,7 @@ export function buildNode<S>(
       patience.around(parts.clock),
       delayWhen(() => race(saved.ready$, stop$)),
     ),
-    storage: Object.assign(writing, notedWhenApplied),
+    storage: withoutCommitNotes(writing),
     network: pipe(sending, rescueState(snapshots, saved, upkeep)),
     stateMachine: adapter,
   }).pipe(

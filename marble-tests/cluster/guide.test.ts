@@ -35,8 +35,8 @@ afterAll(async () => {
   await cleanUp();
 });
 
-it('has sixteen programs that compile', () => {
-  expect(guide.programs).toHaveLength(16);
+it('has seventeen programs that compile', () => {
+  expect(guide.programs).toHaveLength(17);
   expect(guide.compileErrors()).toEqual([]);
 });
 

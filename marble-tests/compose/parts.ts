@@ -26,7 +26,6 @@ import {
 import { relay } from '../../adapters/relay/relay.js';
 import { diskStore } from '../../adapters/storage/disk/disk-store.js';
 import type { SnapshotStore, Store } from '../../adapters/storage/index.js';
-import { encodedSnapshots } from '../../adapters/storage/index.js';
 import { indexedDbStore } from '../../adapters/storage/indexed-db-store.js';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
 import type { Adapters } from '../../lib/index.js';
@@ -123,7 +122,7 @@ export async function composable(name: string) {
       onTestFinished(() => servers.forEach((server) => server.close()));
       const peers = (id: string) =>
         `127.0.0.1:${(servers.get(id)?.address() as AddressInfo | null)?.port}`;
-      return (id, { snapshots = encodedSnapshots(codecs.snapshots) }) =>
+      return (id, { snapshots = codecs.snapshots }) =>
         websocketNetwork({
           ...codecs,
           id,

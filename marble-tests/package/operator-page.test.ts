@@ -5,8 +5,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { firstValueFrom, interval, lastValueFrom, map, Subject, zip, type Observable } from 'rxjs';
-import { afterAll, describe, expect, it } from 'vitest';
+import type { Observable, ObservableInput } from 'rxjs';
+import { firstValueFrom, from, interval, lastValueFrom, map, Subject, zip } from 'rxjs';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { clock } from '../../adapters/clock/clock.js';
 import { textCodec } from '../../adapters/codec/index.js';
 import type { PeerChannel } from '../../adapters/network/channel/channel-network.js';
@@ -17,12 +18,12 @@ import type { Store } from '../../adapters/storage/index.js';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
 import { networkAcceptance, storageAcceptance } from '../../adapters/testing/index.js';
 import type { Action, Adapters } from '../../lib/index.js';
-import { selectRole } from '../../lib/index.js';
+import { clusterOf, loop, raft, selectRole } from '../../lib/index.js';
 import { Snippets } from '../snippets.js';
 
 const page = new Snippets('docs/guides/operator.md', 'operator');
 const reference = new Snippets('docs/reference/operator.md', 'operator');
-const [first = '', compose = '', store = '', network = ''] = page.programs;
+const [first = '', compose = '', members = '', store = '', network = ''] = page.programs;
 const [bare = '', diagram = ''] = reference.programs;
 
 afterAll(() => page.remove());
@@ -63,6 +64,41 @@ it('runs a node twice on its data, and gives a late selector the role', async ()
     await ended;
     expect(disk.recovered).toMatchObject({ generation, ...hardState });
   }
+});
+
+it('adds a learner, replaces a voter by it, and hands it the leadership', async () => {
+  type Step = (...given: unknown[]) => ObservableInput<unknown>;
+  type Program = Record<'addLearner' | 'replaceVoter' | 'handOver', Step>;
+  const { addLearner, replaceVoter, handOver } = await page.start<Program>(members, 'members');
+  const network = memoryNetwork<readonly number[], number>();
+  const nodes = ['a', 'b', 'c', 'd'].map((id) => {
+    const reducer = (sum: number, by: number) => ({ state: sum + by, result: sum + by });
+    const machine = stateMachine({ reducer, initialState: 0 });
+    const voters = id === 'd' ? {} : { initialVoters: ['a', 'b', 'c'] };
+    const core = raft<readonly number[], number>({ id, ...voters });
+    const adapters = {
+      clock: clock(),
+      storage: memoryStore<readonly number[], number>().storage,
+      network: network.node(id),
+      stateMachine: machine.adapter,
+    };
+    const node = { id, machine, role: 'follower', config: clusterOf([]) };
+    const running = loop(core, adapters).subscribe((action) => {
+      if (action.type === 'roleChanged') node.role = action.role;
+      if (action.type === 'configChanged') node.config = action.config;
+    });
+    onTestFinished(() => running.unsubscribe());
+    return node;
+  });
+  const leader = await vi.waitUntil(() => nodes.find(({ role }) => role === 'leader'), 60_000);
+  const [leaving, staying] = nodes.filter((node) => node !== leader).map(({ id }) => id);
+  await leader.machine.dispatch(40);
+  await lastValueFrom(from(addLearner(leader.machine, leader.config, 'd')));
+  expect(leader.config.nonVoters).toEqual(['d']);
+  await lastValueFrom(from(replaceVoter(leader.machine, leader.config, leaving, 'd')));
+  expect(await lastValueFrom(from(handOver(leader.machine, 'd')))).toBe('d');
+  expect(await nodes[3]?.machine.dispatch(2)).toBe(42);
+  expect(nodes[3]?.config.voters.toSorted()).toEqual([leader.id, staying, 'd'].sort());
 });
 
 it('draws an election, and fails for another diagram', async () => {

@@ -53,6 +53,7 @@ function step(number: number): { commands: string; shown: string[] } {
 class Terminal {
   output = '';
   isRunning = true;
+  readonly interrupt: () => void;
 
   constructor(line: string) {
     const child = spawn(line, { cwd, env, shell: true, detached: true });
@@ -60,6 +61,7 @@ class Terminal {
       stream.on('data', (part) => (this.output += String(part)));
     }
     child.on('close', () => (this.isRunning = false));
+    this.interrupt = () => process.kill(-Number(child.pid), 'SIGINT');
     onTestFinished(() => {
       if (this.isRunning) process.kill(-Number(child.pid), 'SIGKILL');
     });
@@ -82,46 +84,66 @@ class Terminal {
 
 const poll = <T>(read: () => T) => expect.poll(read, { interval: 100 });
 
-it('leads from a diagram to three processes and a kill', { timeout: 400_000 }, async () => {
-  await shell(`cd ${root} && npm pack --silent --ignore-scripts --pack-destination ${cwd}`);
-  await shell(step(1).commands);
+it(
+  'leads from a diagram to three processes, a kill and replicas',
+  { timeout: 400_000 },
+  async () => {
+    await shell(`cd ${root} && npm pack --silent --ignore-scripts --pack-destination ${cwd}`);
+    await shell(step(1).commands);
 
-  const election = step(2);
-  expect(await shell(election.commands)).toContain(election.shown.join());
-  const file = join(cwd, 'election.test.ts');
-  writeFileSync(file, readFileSync(file, 'utf8').replace('-s-v', '-s--'));
-  await expect(shell(election.commands)).rejects.toThrow('the stream differs from its diagram');
+    const election = step(2);
+    expect(await shell(election.commands)).toContain(election.shown.join());
+    const file = join(cwd, 'election.test.ts');
+    writeFileSync(file, readFileSync(file, 'utf8').replace('-s-v', '-s--'));
+    await expect(shell(election.commands)).rejects.toThrow('the stream differs from its diagram');
 
-  expect(step(3).commands).toBe('');
-  const processes = step(4);
-  const [relay, ...nodes] = processes.commands.split('\n').map((line) => new Terminal(line));
-  await poll(() => relay?.output).toContain(address);
-  await poll(() => nodes.map(({ sums }) => Math.max(...sums) >= 2)).toEqual([true, true, true]);
-  await poll(() => nodes.some((node) => node.shows(processes.shown[0]))).toBe(true);
+    expect(step(3).commands).toBe('');
+    const processes = step(4);
+    const [relay, ...nodes] = processes.commands.split('\n').map((line) => new Terminal(line));
+    await poll(() => relay?.output).toContain(address);
+    await poll(() => nodes.map(({ sums }) => Math.max(...sums) >= 2)).toEqual([true, true, true]);
+    await poll(() => nodes.some((node) => node.shows(processes.shown[0]))).toBe(true);
 
-  const partition = step(5);
-  expect(await shell(partition.commands)).toContain(partition.shown.join());
+    const partition = step(5);
+    expect(await shell(partition.commands)).toContain(partition.shown.join());
 
-  const { commands, shown } = step(6);
-  const [kill = '', restart = '', ...unread] = commands.split('\n');
-  expect(unread).toEqual([]);
-  const leader = await vi.waitUntil(() => nodes.find(({ role }) => role === 'leader'), 60_000);
-  const [, id = '', pid = ''] = /(\w) is process (\d+)/.exec(leader.output) ?? [];
-  await shell(kill.replace('4242', pid));
-  await poll(() => leader.isRunning).toBe(false);
-  const last = Math.max(...leader.sums);
-  const others = nodes.filter((node) => node !== leader);
-  await poll(() => Math.min(...others.map(({ sums }) => Math.max(...sums)))).toBeGreaterThan(last);
-  await poll(() => others.some((node) => node.shows(shown[0]))).toBe(true);
+    const { commands, shown } = step(6);
+    const [kill = '', restart = '', ...unread] = commands.split('\n');
+    expect(unread).toEqual([]);
+    const leader = await vi.waitUntil(() => nodes.find(({ role }) => role === 'leader'), 60_000);
+    const [, id = '', pid = ''] = /(\w) is process (\d+)/.exec(leader.output) ?? [];
+    await shell(kill.replace('4242', pid));
+    await poll(() => leader.isRunning).toBe(false);
+    const last = Math.max(...leader.sums);
+    const others = nodes.filter((node) => node !== leader);
+    await poll(() => Math.min(...others.map(({ sums }) => Math.max(...sums)))).toBeGreaterThan(
+      last,
+    );
+    await poll(() => others.some((node) => node.shows(shown[0]))).toBe(true);
 
-  const returned = new Terminal(restart.replace('main.ts a', `main.ts ${id}`));
-  await poll(() => returned.sums.at(-1) ?? 0).toBeGreaterThan(last);
-  await poll(() => returned.shows(shown[1])).toBe(true);
-  expect(returned.sums[0], 'the sum from its folder').toBeGreaterThan(0);
-  for (const { sums, output } of [...nodes, returned]) {
-    expect(sums, output).toEqual(sums.toSorted((a, b) => a - b));
-  }
+    const returned = new Terminal(restart.replace('main.ts a', `main.ts ${id}`));
+    await poll(() => returned.sums.at(-1) ?? 0).toBeGreaterThan(last);
+    await poll(() => returned.shows(shown[1])).toBe(true);
+    expect(returned.sums[0], 'the sum from its folder').toBeGreaterThan(0);
+    for (const { sums, output } of [...nodes, returned]) {
+      expect(sums, output).toEqual(sums.toSorted((a, b) => a - b));
+    }
 
-  // An editor shows no error.
-  await shell(`${root}node_modules/.bin/tsc --noEmit`);
-});
+    for (const node of [...others, returned]) node.interrupt();
+    const lines = step(7).commands.split('\n');
+    const replicas = lines.map((line) => new Terminal(line));
+    await poll(() => replicas.map(({ sums }) => Math.max(...sums) >= 12)).toEqual([
+      true,
+      true,
+      true,
+    ]);
+    // A follower that could not forward would report each of its commands.
+    const failures = () => replicas.map(({ output }) => output.match(/: [A-Z]\w+$/gm)?.length ?? 0);
+    const [before, sum] = [failures(), Math.max(...(replicas[0]?.sums ?? []))];
+    await poll(() => Math.max(...(replicas[0]?.sums ?? []))).toBeGreaterThan(sum + 15);
+    expect(failures()).toEqual(before);
+
+    // An editor shows no error.
+    await shell(`${root}node_modules/.bin/tsc --noEmit`);
+  },
+);

@@ -12,6 +12,9 @@ import type { NetworkInput } from '../../../lib/input.js';
 import type { NodeId } from '../../../lib/position.js';
 import type { Transport } from '../network.js';
 import { messageCodec } from '../../codec/messages.js';
+import type { SnapshotStore } from '../../codec/snapshot-store.js';
+import { encodedSnapshots } from '../../codec/snapshot-store.js';
+import type { Codec } from '../../codec/values.js';
 import { networkOperator } from '../network.js';
 import { Group, joinServer, subscribeAs } from './group.js';
 import { acceptor } from './incoming.js';
@@ -41,28 +44,28 @@ export type { OpenedSocket, PeerSocket, WebsocketNetworkOptions } from './option
  * import { createServer } from 'node:http';
  * import { valueCodec } from 'rxraft/codec';
  * import { acceptPeers, websocketNetwork } from 'rxraft/network/websocket';
- * import { diskStore } from 'rxraft/storage/disk';
  *
  * const addresses: Record<string, string> = { b: '127.0.0.1:7002', c: '127.0.0.1:7003' };
- * const commands = valueCodec<readonly number[]>();
- * const store = await diskStore({ folder: 'data/a', cluster: 'counter', node: 'a', commands });
  * const server = createServer().listen(7001, '127.0.0.1');
  *
- * // Pass it to `loop`, together with `store.storage`.
+ * // Pass it to `loop`.
  * export const network = websocketNetwork({
  *   cluster: 'counter',
  *   id: 'a',
  *   peers: (peer) => addresses[peer],
  *   sockets: acceptPeers(server),
- *   commands,
- *   snapshots: store.snapshots,
+ *   commands: valueCodec<readonly number[]>(),
+ *   snapshots: valueCodec<number>(),
  * });
  * ```
  */
 export function websocketNetwork<C, S>(
-  options: WebsocketNetworkOptions<C, S>,
+  options: Omit<WebsocketNetworkOptions<C, S>, 'snapshots'> & {
+    /** The codec that the store has. For the files of `saveAndLoad`, pass `store.snapshots`. */
+    readonly snapshots: Codec<S> | SnapshotStore<S>;
+  },
 ): OperatorFunction<NetworkAction<C, S>, NetworkInput<C, S>> {
-  const defaulted = settingsOf(options);
+  const defaulted = settingsOf({ ...options, snapshots: snapshotStoreOf(options.snapshots) });
   const { commands, maxFrameBytes } = defaulted;
   // Short messages share Node's pool: a new ArrayBuffer for each takes longer than encoding it.
   const codec = messageCodec(commands, (length) => Buffer.allocUnsafe(length));
@@ -82,6 +85,11 @@ export function websocketNetwork<C, S>(
       }),
     };
   });
+}
+
+function snapshotStoreOf<S>(given: Codec<S> | SnapshotStore<S>): SnapshotStore<S> {
+  const isCodec = 'encode' in Object(given) && !('describe' in given);
+  return isCodec ? encodedSnapshots(given) : (given as SnapshotStore<S>);
 }
 
 /** One connection per peer, which is replaced when the peer's address changes. */
