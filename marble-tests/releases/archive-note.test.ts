@@ -1,7 +1,7 @@
 /** A data folder with the note of an archive, in the hands of each release and each command. */
 import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
 import {
   cleanUp,
   type Run,
@@ -11,14 +11,14 @@ import {
   untilReady,
 } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
-import { current, releasesWithApps, second, type Version } from './versions.js';
+import { current, releasesWithApps, releasesWithRelay, second, type Version } from './versions.js';
 
 afterEach(cleanUp);
 
 const alarm = 'has not found its earlier archive';
 
-/** A stopped node that has archived the key `color`. */
-async function archivedNode() {
+/** A stopped node of the version `writer` that has archived the key `color`. */
+async function archivedNode(writer = current) {
   const root = temporaryFolder();
   const [data, archive] = [join(root, 'data'), join(root, 'archive')];
   const [address = ''] = await freeAddresses(1);
@@ -30,15 +30,15 @@ async function archivedNode() {
     return run;
   };
   /** Returns what the node has logged. A stop waits for the archive. */
-  const runOnce = async (...flags: string[]): Promise<string> => {
-    const run = await start(current, '--archive', archive, ...flags);
+  const runOnce = async (version = current, ...flags: string[]): Promise<string> => {
+    const run = await start(version, '--archive', archive, ...flags);
     await ask('put', 'color', 'blue');
     const reached = /reaches revision [1-9]\d* \(up to date/;
     await until('the archive', async () => reached.test(await ask('status')));
     await stopAll([run]);
     return run.output;
   };
-  expect(await runOnce()).not.toContain(alarm);
+  expect(await runOnce(writer)).not.toContain(alarm);
   expect(readdirSync(data).join()).toContain('archived-');
   return { root, data, archive, address, ask, start, runOnce };
 }
@@ -58,6 +58,25 @@ it.each(releasesWithApps)(
     expect(await ask('get', 'color')).toContain('blue');
   },
 );
+
+// The note has a checksum of the archive's path, so `formats/` can't have a sample of it.
+describe.each(releasesWithRelay)('after a node of $number', (release) => {
+  it('this version misses the archive, and the release keeps that alarm', async () => {
+    const { archive, runOnce } = await archivedNode(release);
+    rmSync(archive, { recursive: true });
+    expect(await runOnce()).toContain(alarm);
+    expect(await runOnce(release)).toContain(alarm);
+  });
+
+  it('this version keeps its alarm, until the file that it names is deleted', async () => {
+    const { archive, runOnce } = await archivedNode(release);
+    rmSync(archive, { recursive: true });
+    const [, marker = ''] = /delete (.*begun-again)/.exec(await runOnce(release)) ?? [];
+    expect(await runOnce()).toContain(alarm);
+    rmSync(marker);
+    expect(await runOnce()).not.toContain(alarm);
+  });
+});
 
 it('0.2, which reads no newer log, runs on its own folder with the note', async () => {
   const { root, data, ask, start } = await archivedNode();
@@ -93,6 +112,6 @@ it.each(['recover', 'restore'])('raises no alarm after %s', async (command) => {
     renameSync(data, join(root, 'old'));
     await current.rxraft('restore', join(root, 'old'), ...flags, '--id', 'a');
   }
-  expect(await runOnce('--cluster', 'second')).not.toContain(alarm);
+  expect(await runOnce(current, '--cluster', 'second')).not.toContain(alarm);
   expect(readdirSync(data).filter((name) => name.startsWith('archived-'))).toHaveLength(1);
 });

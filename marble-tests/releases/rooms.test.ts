@@ -1,11 +1,13 @@
 /** Rooms whose pages run different releases. */
 import { firstValueFrom, Subject, Subscription } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { WebSocket } from 'ws';
 import type * as Channels from '../../adapters/network/channel/channel-network.js';
+import type * as Relay from '../../adapters/relay/relay.js';
 import type * as Rooms from '../../adapters/room/room.js';
 import type * as Memory from '../../adapters/storage/memory-store.js';
 import type { Version } from './versions.js';
-import { current, releasesWithRooms } from './versions.js';
+import { current, releasesWithRelay, releasesWithRooms } from './versions.js';
 
 type Game = Rooms.Room<number, number, number, string>;
 type Options = Partial<Rooms.RoomOptions<number, number, number, string>>;
@@ -71,4 +73,28 @@ describe.each(releasesWithRooms)('beside pages of $number', (older) => {
     host.tab.unsubscribe();
     expect(await c.dispatch(2)).toBe(3);
   });
+});
+
+it.each(
+  releasesWithRelay.flatMap((release) => [
+    { release, server: release },
+    { release, server: current },
+  ]),
+)('pages of $release.number meet new ones at the relay $server.number', async (versions) => {
+  const { relay } = await versions.server.import<typeof Relay>('rxraft/relay');
+  const url = await new Promise<string>((resolve, error) => {
+    const running = relay({ listen: '127.0.0.1:0' }).subscribe({
+      next: (event) => event.type === 'listening' && resolve(`${event.url}/game`),
+      error,
+    });
+    onTestFinished(() => running.unsubscribe());
+  });
+  const enter = async (version: Version, about: string, create: boolean): Promise<Game> => {
+    const { webSocketChannel } = await version.import<typeof Channels>('rxraft/network/channel');
+    const channels = webSocketChannel(url, { webSocket: WebSocket });
+    return (await newRoom()(version, about, { channels, create, timeoutMs: 60_000 })).game;
+  };
+  const host = await enter(versions.release, 'a', true);
+  const guest = await enter(current, 'b', false);
+  expect([await guest.dispatch(1), await host.dispatch(2)]).toEqual([1, 3]);
 });

@@ -75,4 +75,6 @@ export const releasesWithFiles = all.slice(3);
 export const releasesWithTriggers = all.slice(4);
 /** 0.5 and later: they also have rooms. */
 export const releasesWithRooms = all.slice(4);
+/** 0.6 and later: they also have the relay, `rxraft hold`, and the alarm for a lost archive. */
+export const releasesWithRelay = all.slice(5);
 export const current = new Version('current', fileURLToPath(new URL('../../', import.meta.url)));
