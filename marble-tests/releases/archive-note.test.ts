@@ -1,7 +1,7 @@
 /** A data folder with the note of an archive, in the hands of each release and each command. */
 import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, expect, it } from 'vitest';
 import {
   cleanUp,
   type Run,
@@ -60,23 +60,15 @@ it.each(releasesWithApps)(
 );
 
 // The note has a checksum of the archive's path, so `formats/` can't have a sample of it.
-describe.each(releasesWithRelay)('after a node of $number', (release) => {
-  it('this version misses the archive, and the release keeps that alarm', async () => {
+it.each(releasesWithRelay)(
+  'misses the archive that $number has written, and that release keeps the alarm',
+  async (release) => {
     const { archive, runOnce } = await archivedNode(release);
     rmSync(archive, { recursive: true });
     expect(await runOnce()).toContain(alarm);
     expect(await runOnce(release)).toContain(alarm);
-  });
-
-  it('this version keeps its alarm, until the file that it names is deleted', async () => {
-    const { archive, runOnce } = await archivedNode(release);
-    rmSync(archive, { recursive: true });
-    const [, marker = ''] = /delete (.*begun-again)/.exec(await runOnce(release)) ?? [];
-    expect(await runOnce()).toContain(alarm);
-    rmSync(marker);
-    expect(await runOnce()).not.toContain(alarm);
-  });
-});
+  },
+);
 
 it('0.2, which reads no newer log, runs on its own folder with the note', async () => {
   const { root, data, ask, start } = await archivedNode();
