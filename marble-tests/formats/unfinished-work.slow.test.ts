@@ -101,7 +101,7 @@ const shop =
         const work = [{ name: 'charge', count: 1 }];
         expect([await statusOf(address), charges]).toMatchObject([{ isHeld: true, work }, []]);
         await administer(address, { type: 'resume' });
-        // The aborted attempt does not count, so the task runs again in spite of `attempts: 1`.
+        // The aborted task runs again with its key, in spite of `attempts: 1`.
         await expect.poll(() => charges).toEqual((keys as string[]).slice(0, 1));
       },
       stop: () => node.stop(),
