@@ -1,5 +1,6 @@
 /** The errors of requests, membership changes and connections. */
 import type { Refusal } from '../lib/action.js';
+import { isInstance } from '../lib/brand.js';
 import type { NodeId } from '../lib/position.js';
 
 /** What is known about a request that has no result. */
@@ -17,6 +18,16 @@ export type Outcome =
  */
 export abstract class RequestError extends Error {
   abstract readonly outcome: Outcome;
+
+  /** @internal */
+  static 'rxraft.brand'(): string {
+    return 'RequestError';
+  }
+
+  /** @internal */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this);
+  }
 }
 
 /** This node is not the leader. `leaderId` names the leader, if it is known. */
@@ -26,6 +37,11 @@ export class NotLeader extends RequestError {
 
   constructor(readonly leaderId: NodeId | null) {
     super(leaderId === null ? 'there is no known leader' : `the leader is ${leaderId}`);
+  }
+
+  /** @internal */
+  static override 'rxraft.brand'(): string {
+    return 'NotLeader';
   }
 }
 
@@ -37,12 +53,22 @@ export class Overloaded extends RequestError {
   constructor(limit = 'the limits of the log') {
     super(`limit reached: ${limit}`);
   }
+
+  /** @internal */
+  static override 'rxraft.brand'(): string {
+    return 'Overloaded';
+  }
 }
 
 /** The state has reached its limit. Commands that make it smaller are still accepted. */
 export class StateFull extends RequestError {
   override readonly name = 'StateFull';
   readonly outcome = 'notApplied';
+
+  /** @internal */
+  static override 'rxraft.brand'(): string {
+    return 'StateFull';
+  }
 }
 
 /** The command exceeds `limits.maxCommandBytes`, or needs too much heap. */
@@ -58,6 +84,11 @@ export class CommandTooLarge extends RequestError {
   ) {
     super(message);
   }
+
+  /** @internal */
+  static override 'rxraft.brand'(): string {
+    return 'CommandTooLarge';
+  }
 }
 
 /** The Raft operator has refused the request. `reason` says why. */
@@ -68,24 +99,44 @@ export class Refused extends RequestError {
   constructor(readonly reason: Exclude<Refusal, 'notLeader' | 'overloaded'>) {
     super(`refused: ${reason}`);
   }
+
+  /** @internal */
+  static override 'rxraft.brand'(): string {
+    return 'Refused';
+  }
 }
 
 /** The command is not in the log and never will be. */
 export class NotApplied extends RequestError {
   override readonly name = 'NotApplied';
   readonly outcome = 'notApplied';
+
+  /** @internal */
+  static override 'rxraft.brand'(): string {
+    return 'NotApplied';
+  }
 }
 
 /** The lease has expired or was ended, and its keys are deleted. Take a new one. */
 export class LeaseEnded extends RequestError {
   override readonly name = 'LeaseEnded';
   readonly outcome = 'notApplied';
+
+  /** @internal */
+  static override 'rxraft.brand'(): string {
+    return 'LeaseEnded';
+  }
 }
 
 /** The leadership or the node ended before the command was committed. It may still be applied. */
 export class OutcomeUnknown extends RequestError {
   override readonly name = 'OutcomeUnknown';
   readonly outcome = 'unknown';
+
+  /** @internal */
+  static override 'rxraft.brand'(): string {
+    return 'OutcomeUnknown';
+  }
 }
 
 /** The reducer threw `cause`. The state is unchanged on all nodes. */
@@ -95,6 +146,11 @@ export class CommandFailed extends RequestError {
 
   constructor(cause: unknown) {
     super(`the reducer threw: ${errorMessage(cause)}`, { cause });
+  }
+
+  /** @internal */
+  static override 'rxraft.brand'(): string {
+    return 'CommandFailed';
   }
 }
 
@@ -111,6 +167,16 @@ export class StateDiffers extends Error {
         'deterministic, or this node ran another program. To get their state, run ' +
         '"rxraft resync --data FOLDER", and start it again',
     );
+  }
+
+  /** @internal */
+  static 'rxraft.brand'(): string {
+    return 'StateDiffers';
+  }
+
+  /** @internal */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this);
   }
 }
 
@@ -132,6 +198,16 @@ export class ReplayDiffers extends Error {
         'is not deterministic, or you want the new state, set allowReplayDifferences: true',
     );
   }
+
+  /** @internal */
+  static 'rxraft.brand'(): string {
+    return 'ReplayDiffers';
+  }
+
+  /** @internal */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this);
+  }
 }
 
 /**
@@ -148,6 +224,16 @@ export class ReducerVersionError extends Error {
     options?: ErrorOptions,
   ) {
     super(text, options);
+  }
+
+  /** @internal */
+  static 'rxraft.brand'(): string {
+    return 'ReducerVersionError';
+  }
+
+  /** @internal */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this);
   }
 }
 
@@ -223,6 +309,16 @@ export class ChangeRefused extends Error {
   ) {
     super(text);
   }
+
+  /** @internal */
+  static 'rxraft.brand'(): string {
+    return 'ChangeRefused';
+  }
+
+  /** @internal */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this);
+  }
 }
 
 /** `silent`: the new voters that do not answer. */
@@ -243,6 +339,16 @@ export class ConnectionLost extends Error {
     readonly wasSent = true,
   ) {
     super(`${address}: ${cause}`);
+  }
+
+  /** @internal */
+  static 'rxraft.brand'(): string {
+    return 'ConnectionLost';
+  }
+
+  /** @internal */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this);
   }
 }
 

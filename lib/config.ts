@@ -1,6 +1,7 @@
 /**
  * The configuration of a node: its id, the state recovered from storage, and its limits.
  */
+import { isInstance } from './brand.js';
 import type { ClusterConfig } from './cluster-config.js';
 import { validateConfig, validateNodeId, clusterOf, noCluster } from './cluster-config.js';
 import type { LogEntries } from './entries.js';
@@ -150,6 +151,16 @@ export class ConfigError extends Error {
     hint: string,
   ) {
     super(`${field}: ${hint}`);
+  }
+
+  /** @internal */
+  static 'rxraft.brand'(): string {
+    return 'ConfigError';
+  }
+
+  /** @internal */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this);
   }
 }
 

@@ -1,9 +1,21 @@
+import { isInstance } from './brand.js';
+
 /**
  * An invariant of the node is broken. The node ends with this error, because going on could corrupt
  * data.
  */
 export class InvariantError extends Error {
   override readonly name = 'InvariantError';
+
+  /** @internal */
+  static 'rxraft.brand'(): string {
+    return 'InvariantError';
+  }
+
+  /** @internal */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this);
+  }
 }
 
 /**

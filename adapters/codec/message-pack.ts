@@ -5,6 +5,7 @@
  * structure of the bytes is checked first, in one pass that builds nothing.
  */
 import { Packr } from 'msgpackr';
+import { isInstance } from '../../lib/brand.js';
 
 /** The longest bigint: converting one takes time in proportion to the square of its length. */
 export const maxBigIntBytes = 1024;
@@ -12,6 +13,16 @@ export const maxBigIntBytes = 1024;
 /** The bytes are malformed, or exceed a limit. */
 export class DecodeError extends Error {
   override readonly name = 'DecodeError';
+
+  /** @internal */
+  static 'rxraft.brand'(): string {
+    return 'DecodeError';
+  }
+
+  /** @internal */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this);
+  }
 }
 
 const options = {

@@ -6,6 +6,7 @@
  * The header is one flat list, `[kind, from, term, …]`. A decoded message is built from its fields,
  * so no key comes from another node.
  */
+import { isInstance } from '../../lib/brand.js';
 import { neverPriority } from '../../lib/config.js';
 import { validateNodeId } from '../../lib/cluster-config.js';
 import type { LogEntries } from '../../lib/entries.js';
@@ -197,6 +198,16 @@ export class EntryTooLarge extends Error {
         'lower maxCommandBytes of the state machine, correct its sizeOf, or raise maxFrameBytes ' +
         'on all nodes',
     );
+  }
+
+  /** @internal */
+  static 'rxraft.brand'(): string {
+    return 'EntryTooLarge';
+  }
+
+  /** @internal */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this);
   }
 }
 

@@ -5,6 +5,7 @@
  * Other nodes measure it from when they applied that request, which is later. A request for an
  * expired lock names the last renewal, and is refused if the holder has renewed the lock since.
  */
+import { isInstance } from '../../lib/brand.js';
 import { ConfigError } from '../../lib/config.js';
 import { cancellable } from '../clock/cancellable.js';
 import { upkeepOf } from '../clock/node-time.js';
@@ -117,6 +118,16 @@ export class LockLost extends Error {
 
   constructor(readonly lock: string) {
     super(`the lock ${lock} was lost: it could not be renewed in time`);
+  }
+
+  /** @internal */
+  static 'rxraft.brand'(): string {
+    return 'LockLost';
+  }
+
+  /** @internal */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this);
   }
 }
 

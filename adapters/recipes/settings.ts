@@ -9,6 +9,7 @@ import {
   startWith,
   takeUntil,
 } from 'rxjs';
+import { isInstance } from '../../lib/brand.js';
 import { afterUpgrade, claimUpgrade, removedName, requireRoom, without } from './removal.js';
 import { requireStorableName } from './slices.js';
 import type { ReplicaPart, Slice } from './slices.js';
@@ -108,6 +109,16 @@ export class SettingChanged extends Error {
     readonly version: number,
   ) {
     super(`${setting} has changed: its version is now ${version}. Read it again before setting it`);
+  }
+
+  /** @internal */
+  static 'rxraft.brand'(): string {
+    return 'SettingChanged';
+  }
+
+  /** @internal */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this);
   }
 }
 

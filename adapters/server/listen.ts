@@ -1,4 +1,5 @@
 /** Parses addresses, and opens the HTTP server of a node. */
+import { isInstance } from '../../lib/brand.js';
 import { isUnspecified, partsOfAddress } from '../rpc/address.js';
 import type { Server } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
@@ -20,6 +21,16 @@ export class ListenError extends Error {
     };
     const message = cause instanceof Error ? cause.message : String(cause);
     super(`${address} ${hints[String(code)] ?? `can't be used: ${message}`}`, { cause });
+  }
+
+  /** @internal */
+  static 'rxraft.brand'(): string {
+    return 'ListenError';
+  }
+
+  /** @internal */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this);
   }
 }
 

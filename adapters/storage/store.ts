@@ -5,6 +5,7 @@
  */
 import type { OperatorFunction } from 'rxjs';
 import type { HardState, StorageAction } from '../../lib/action.js';
+import { isInstance } from '../../lib/brand.js';
 import type { Recovered } from '../../lib/config.js';
 import type { LogEntries } from '../../lib/entries.js';
 import type { StorageInput } from '../../lib/input.js';
@@ -131,5 +132,15 @@ export class StoreError extends Error {
   /** @deprecated Use `location`. */
   get culprit(): string {
     return this.location;
+  }
+
+  /** @internal */
+  static 'rxraft.brand'(): string {
+    return 'StoreError';
+  }
+
+  /** @internal */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this);
   }
 }

@@ -10,6 +10,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { resolve } from 'node:path';
+import { isInstance } from '../../lib/brand.js';
 
 export interface TraceFileOptions {
   /**
@@ -39,6 +40,16 @@ export class TraceFileError extends Error {
     const why = cause instanceof Error ? cause.message : String(cause);
     const hint = 'choose a file that this user may write, in an existing folder';
     super(`the trace can't be written to ${path}: ${hint} (${why})`, { cause });
+  }
+
+  /** @internal */
+  static 'rxraft.brand'(): string {
+    return 'TraceFileError';
+  }
+
+  /** @internal */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this);
   }
 }
 

@@ -19,8 +19,7 @@ const advice = 'preload needs a query of a running node, such as node.as(user).q
  * Reads a query once on the server, for `usePreloadedQuery`. For a list, pass `{ size }` as
  * `options`, and give the result to `usePagedQuery` as its option `preloaded`.
  *
- * Rejects as the query does. Check the error by its `code`: `instanceof Refused` is false if your
- * framework bundles its own copy of rxraft.
+ * Rejects as the query does.
  *
  * @example
  * ```ts

@@ -77,6 +77,11 @@ export class AppError extends RequestError {
       ...(JSON.parse(this.#details) as ErrorDetails),
     };
   }
+
+  /** @internal */
+  static override 'rxraft.brand'(): string {
+    return 'AppError';
+  }
 }
 
 function fieldOf(name: string, value: unknown, warn?: (text: string) => void): string[] {
@@ -94,10 +99,20 @@ export class Refused extends AppError {
   constructor(code: string, message: string = code, data?: unknown) {
     super(code, message, 'notApplied', { data });
   }
+
+  /** @internal */
+  static override 'rxraft.brand'(): string {
+    return 'app.Refused';
+  }
 }
 
 /** A rule of a table refuses a write. The app has not decided that, so a timer fails with it. */
-export class WriteRefused extends Refused {}
+export class WriteRefused extends Refused {
+  /** @internal */
+  static override 'rxraft.brand'(): string {
+    return 'WriteRefused';
+  }
+}
 
 /** Whether the caller gets it as a `Refused`. */
 export function isRefusal({ code, outcome }: ErrorFields): boolean {

@@ -1,4 +1,5 @@
 /** Records what clients ask of an asynchronous service, to find out whether it is linearizable. */
+import { isInstance } from '../../../lib/brand.js';
 import { errorMessage } from '../../errors.js';
 import { checkHistory, describeFailure } from './checker.js';
 import type { Operation } from './history.js';
@@ -12,6 +13,16 @@ export type CallAnswer = boolean | string | null | undefined;
 /** Throw it for a call that had no effect and never will. Other errors leave the outcome open. */
 export class NotDone extends Error {
   override readonly name = 'NotDone';
+
+  /** @internal */
+  static 'rxraft.brand'(): string {
+    return 'NotDone';
+  }
+
+  /** @internal */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this);
+  }
 }
 
 /**

@@ -1,4 +1,5 @@
 /** A broken invariant: how to reproduce it, and its history as a diagram. */
+import { isInstance } from '../../../lib/brand.js';
 import type { HistoryLine } from './history.js';
 
 /** Options that reproduce a run: `simulate({ …options, ...violation.reproduction })`. */
@@ -40,6 +41,16 @@ export class Violation extends Error {
 
   draw(options?: DiagramOptions): string {
     return diagramOf(this.history, options);
+  }
+
+  /** @internal */
+  static 'rxraft.brand'(): string {
+    return 'Violation';
+  }
+
+  /** @internal */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this);
   }
 }
 
