@@ -1,6 +1,7 @@
 /** An rxjs scheduler for turns of the event loop, on monotonic time. */
 import type { SchedulerAction, SchedulerLike } from 'rxjs';
 import { asyncScheduler, Subscription } from 'rxjs';
+import { shared } from '../shared.js';
 import { withoutContext } from './start-context.js';
 
 /**
@@ -43,6 +44,10 @@ const realScheduler = schedulerOn(realTimers);
 /** Follows the fake timers of a test runner. */
 const globalScheduler = schedulerOn(globalThis);
 
+/** A recipe gets the scheduler of its replica, which another copy of the package may have started. */
+const turnSchedulers = shared('turnSchedulers', new WeakSet<SchedulerLike>());
+turnSchedulers.add(turnScheduler).add(realScheduler).add(globalScheduler);
+
 /**
  * The event loop for a node or client that starts now. If it starts on real timers, it keeps
  * them: a test runner discards the work on its fake timers when it restores the real ones.
@@ -62,8 +67,8 @@ export function defaultScheduler(): SchedulerLike {
 /** Whether the scheduler runs on the event loop, and so never in a marble diagram. */
 export function isTurnScheduler(scheduler: SchedulerLike | null): boolean {
   const base = scheduler && withoutContext(scheduler);
-  if (base === turnScheduler) return !isInDiagram();
-  return base === realScheduler || base === globalScheduler;
+  if (base === realScheduler || base === globalScheduler) return true;
+  return base !== null && turnSchedulers.has(base) && !isInDiagram();
 }
 
 /** The time of day, for deadlines that outlive a process. In virtual time, that time. */

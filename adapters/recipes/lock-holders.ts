@@ -3,6 +3,7 @@
  * last one releases it. Those without an owner take turns.
  */
 import { BehaviorSubject, filter, from, Observable, Subscription, take } from 'rxjs';
+import { shared } from '../shared.js';
 import type { LockResult } from './locks.js';
 
 /** The subscriptions of one replica that want the same lock under the same owner. */
@@ -91,7 +92,10 @@ class LockHolders {
 }
 
 /** Keyed by `status$`, which all slices of one replica share, and then by owner and lock. */
-const allHolders = new WeakMap<object, Map<string, LockHolders>>();
+const allHolders = /* @__PURE__ */ shared(
+  'lockHolders',
+  new WeakMap<object, Map<string, LockHolders>>(),
+);
 
 export function lockHolders(replica: object, key: string): LockHolders {
   const ofReplica = allHolders.get(replica) ?? new Map<string, LockHolders>();

@@ -9,6 +9,7 @@ import type { MonoTypeOperatorFunction, Observable } from 'rxjs';
 import { defer, ignoreElements, merge, Subject, takeUntil, tap, timer } from 'rxjs';
 import { upkeepOf } from '../clock/node-time.js';
 import { warningHandlers } from '../replica/warnings.js';
+import { shared } from '../shared.js';
 import type { ReplicaPart } from './slices.js';
 import { pathOf } from './slices.js';
 
@@ -31,7 +32,10 @@ interface Holder extends Call {
 }
 
 /** Keyed by the `status$` of a replica, and then by slice and lock. */
-const allHolders = new WeakMap<object, Map<string, Holder>>();
+const allHolders = /* @__PURE__ */ shared(
+  'nestedLocks',
+  new WeakMap<object, Map<string, Holder>>(),
+);
 
 /** An operator for the stream that emits the token of `call`, and holds the lock until it ends. */
 export function warnOfNestedWait(node: Node, call: Call): MonoTypeOperatorFunction<number> {

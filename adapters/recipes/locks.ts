@@ -11,6 +11,7 @@ import { cancellable } from '../clock/cancellable.js';
 import { upkeepOf } from '../clock/node-time.js';
 import { maxDelayMs } from '../clock/turn-scheduler.js';
 import { withPurpose } from '../replica/requests/purpose.js';
+import { shared } from '../shared.js';
 import { commandsPerEntry } from '../state-machine/options.js';
 import { declareMisreads } from '../reducer/state/misread.js';
 import { views, viewWithout } from '../reducer/state/views.js';
@@ -110,7 +111,7 @@ views.set(locks.reducer, onlyHeld).set(locks.initialState, onlyHeld);
 const isLease = (ms: number): boolean => Number.isFinite(ms) && ms > 0 && ms <= maxDelayMs;
 
 /** The highest token that a replica has emitted, by its `status$`. Each new grant is higher. */
-const highestTokens = new WeakMap<object, number>();
+const highestTokens = /* @__PURE__ */ shared('highestTokens', new WeakMap<object, number>());
 
 /** The lock could not be renewed in time. Subscribe again to wait for it. */
 export class LockLost extends Error {

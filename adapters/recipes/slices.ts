@@ -1,6 +1,7 @@
 /** Several reducers in one replica, each with its own part of the state. */
 import type { Replica } from '../reducer/options.js';
 import { selectFrom } from '../reducer/select.js';
+import { shared } from '../shared.js';
 import type { CommandPosition, Reducer } from '../state-machine/options.js';
 import { requireOutcome } from '../state-machine/options.js';
 import { declareMisreads, fieldsOf, misreadBy } from '../reducer/state/misread.js';
@@ -100,7 +101,7 @@ function stateOf(state: Readonly<Record<string, unknown>>, parts: Slices, name: 
 }
 
 /** By the `state$` of a slice. */
-const paths = new WeakMap<object, readonly string[]>();
+const paths = /* @__PURE__ */ shared('slicePaths', new WeakMap<object, readonly string[]>());
 const roots = new WeakMap<object, object>();
 
 /** The same object for a replica and all its slices. */

@@ -56,8 +56,9 @@ export async function startLogins(
   options: BetterAuthOptions = {},
   how: AppClusterOptions = {},
   program = team,
+  define = defineLogin,
 ) {
-  const login = defineLogin({ ...defaults, ...options });
+  const login = define({ ...defaults, ...options });
   const cluster = new Cluster(login.addTo(program), { timeoutMs: 20_000, ...how });
   onTestFinished(() => cluster.stop());
   const serve = async (id: string) => {

@@ -2,8 +2,8 @@
 import { act, createElement as h, startTransition, StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Refused, useSuspenseQuery } from '../../adapters/app/client/react.js';
-import { Boundary, fakeApi, pass, useFakeTimers } from './mount.js';
+import { Refused, useRecovery, useSuspenseQuery } from '../../adapters/app/client/react.js';
+import { Boundary, fakeApi, mount, pass, useFakeTimers } from './mount.js';
 
 /** One component that reads a query for each letter. */
 async function suspend(first: string) {
@@ -69,6 +69,21 @@ it.each(['before', 'after'])('throws an error %s the first value, and retries', 
   await pass(100);
   expect(await textAfter(() => render('a', 1))).toBe('loading');
   expect(await textAfter(() => source('a').next(2))).toBe('2');
+});
+
+const secondCopy = '/adapters/app/client/hooks/use-recovery.ts?copy';
+
+it.each([
+  ['the same copy', { useRecovery }],
+  ['another copy', (await import(/* @vite-ignore */ secondCopy)) as { useRecovery: typeof useRecovery }],
+])('useRecovery of %s of its module notices the end of a refusal', async (_, copy) => {
+  const { source, textAfter } = await suspend('a');
+  const refusal = new Refused('forbidden');
+  expect(await textAfter(() => source('a').next(refusal as never))).toBe('forbidden');
+  const reset = vi.fn();
+  onTestFinished(mount(() => copy.useRecovery(refusal, reset), null).unmount);
+  await textAfter(() => source('a').next(1));
+  expect(reset).toHaveBeenCalledOnce();
 });
 
 it('fails if its client closes before a value', async () => {

@@ -92,7 +92,7 @@ export const parts = {
   },
   releases: { about: 'further ways to upgrade', jobs: restOf(24, 'releases') },
   package: {
-    about: 'pnpm, Bun, Deno, Jest, NestJS, PM2 and npm audit',
+    about: 'pnpm, Bun, Deno, Jest, NestJS, Next.js, PM2 and npm audit',
     jobs: restOf(20, 'package'),
   },
   browser: { about: 'unit tests in a page, and slow tests of pages', jobs: restOf(20, 'browser') },

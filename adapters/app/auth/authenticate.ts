@@ -4,6 +4,7 @@ import type { AuthContext } from 'better-auth';
 import { isAPIError } from 'better-auth/api';
 import { fromNodeHeaders } from 'better-auth/node';
 import { ConfigError } from '../../../lib/config.js';
+import { shared } from '../../shared.js';
 import type { LoginRun } from '../live/login-run.js';
 import { loginTimes } from '../wire/time-limits.js';
 import { isWrite } from './operations.js';
@@ -31,7 +32,7 @@ export interface FoundSession {
 }
 
 /** The models of which each run follows a read. */
-const followed = new WeakMap<LoginRun, Set<string>>();
+const followed = /* @__PURE__ */ shared('followedModels', new WeakMap<LoginRun, Set<string>>());
 
 const ifNotFollowed =
   "rxraft can't follow how getSession reads this session, so a page would miss a logout: " +

@@ -9,8 +9,9 @@
 import { Table } from '../data/database.js';
 import type { DeleteHook } from '../data/layout.js';
 import { beforeDelete } from '../data/layout.js';
+import type { Reader } from '../data/reader.js';
 import { setTimer, timersOf } from '../leader/context.js';
-import { Draft } from '../leader/draft.js';
+import type { Draft } from '../leader/draft.js';
 import type { TableDefinitions } from '../model/table.js';
 import type { Models, Row } from './models.js';
 import { tableOf } from './models.js';
@@ -40,7 +41,7 @@ export class TableWrites implements Writer {
     readonly models: Models,
   ) {
     const reader = Table.readerOf(tableOf(db, 'user'));
-    if (!(reader instanceof Draft)) throw new TypeError("a query can't write: use a command");
+    if (!isDraft(reader)) throw new TypeError("a query can't write: use a command");
     this.draft = reader;
   }
 
@@ -100,7 +101,7 @@ export function withCascades(tables: TableDefinitions, models: Models): TableDef
 
 function cascadeOf(models: Models, model: string): DeleteHook {
   return (draft, db, id) => {
-    if (cascading.has(db) || !(draft instanceof Draft)) return true;
+    if (cascading.has(db) || !isDraft(draft)) return true;
     const operation = deleteOf([model, id]);
     const writer = new TableWrites(db, models);
     const [row] = complete(find(writer, operation));
@@ -119,6 +120,11 @@ function cascadeOf(models: Models, model: string): DeleteHook {
     batches.set(db, writer.batched);
     return isLast;
   };
+}
+
+/** Not `instanceof`: the node may be of another copy of the package than the login. */
+function isDraft(reader: Reader): reader is Draft {
+  return reader.canWrite;
 }
 
 function timerKey(operation: Operation): string {

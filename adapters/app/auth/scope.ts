@@ -1,6 +1,7 @@
 /** Keeps the run of `authenticate` in Better Auth's request state, which needs no further hook. */
 import { createRequire } from 'node:module';
 import type * as Context from '@better-auth/core/context';
+import { shared } from '../../shared.js';
 import type { LoginRun, LoginScope } from '../live/login-run.js';
 import type { AdapterReadOptions } from '../live/logins.js';
 
@@ -10,9 +11,13 @@ let loaded: Promise<typeof Context> | undefined;
 let storage: Storage | undefined;
 
 /** The runs that are within `login.authenticate` now. */
-export const readingSession: WeakSet<LoginRun> = new WeakSet();
+export const readingSession: WeakSet<LoginRun> = /* @__PURE__ */ shared(
+  'readingSession',
+  new WeakSet(),
+);
 
-export const scope: LoginScope = {
+/** The app may have the login of one copy of the package, and `attach` that of another. */
+export const scope: LoginScope = /* @__PURE__ */ shared<LoginScope>('loginScope', {
   enter: async (run, work) => {
     storage ??= await (await contextModule()).getRequestStateAsyncLocalStorage();
     return storage.run(new WeakMap([[scope, run]]), work);
@@ -21,7 +26,7 @@ export const scope: LoginScope = {
     const run = storage?.getStore()?.get(scope) as LoginRun | undefined;
     return run?.isRunning ? run : undefined;
   },
-};
+});
 
 /** Lets the current run, if there is one, follow a read of the adapter. */
 export function followedRead(): AdapterReadOptions {

@@ -5,7 +5,7 @@ import { copyOf, reuse } from './identity.js';
 import type { Overlay } from './overlay.js';
 
 /** Stands for a value that has not arrived, or that is older than those of the other queries. */
-export const waiting = Symbol();
+export const waiting = Symbol.for('rxraft.waiting');
 
 export interface Shown {
   readonly name: string;

@@ -20,6 +20,9 @@ const maxKeyBytes = 2048;
 /** A `set` after a `get` of such a record does not find and decode it again. */
 const remembered = { records: 8, bytes: 1024 };
 
+/** A login can't read the private fields of a table that another copy of the package has made. */
+const sourceKey: unique symbol = Symbol.for('rxraft.tableSource');
+
 const unopened = Symbol('table');
 const unopenedTables = new WeakMap<object, object>();
 
@@ -92,14 +95,19 @@ export class Table extends Selected implements TableWriter<unknown> {
 
   /** Takes a record that was just read from the table, and returns it as it is stored. */
   static withoutDefaults<Row>(table: object, key: string, row: Row): Row {
-    if (!(#layout in table) || table.#layout.defaults.length === 0) return row;
-    const stored = table.#reader.peek(table.#layout.prefix + keyOfText(key));
+    const source = (table as Partial<Table>)[sourceKey]?.();
+    if (source === undefined || source.table.defaults.length === 0) return row;
+    const stored = source.reader.peek(source.table.prefix + keyOfText(key));
     return stored === null ? row : (plainValues.decode(valueOf(stored)) as Row);
   }
 
   /** Takes a table of a `db`. */
   static readerOf(table: object): Reader {
-    return (table as Table).#reader;
+    return (table as Table)[sourceKey]().reader;
+  }
+
+  [sourceKey](): Source {
+    return this.#source;
   }
 
   get(key: string): unknown {

@@ -62,9 +62,9 @@ export interface IndexLayout {
 }
 
 /** The key of a `DeleteHook` in the definition of a table. It is not public. */
-export const beforeDelete: unique symbol = Symbol('beforeDelete');
+export const beforeDelete: unique symbol = Symbol.for('rxraft.beforeDelete');
 
-const libraryMark = Symbol('ofLibrary');
+const libraryMark = Symbol.for('rxraft.ofLibrary');
 
 /**
  * Marks the definition of a table that rxraft makes. No program can list migrations for it, so it

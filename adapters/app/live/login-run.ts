@@ -11,7 +11,7 @@ export interface LoginScope {
   current(): LoginRun | undefined;
 }
 
-export const loginScope: unique symbol = Symbol('loginScope');
+export const loginScope: unique symbol = Symbol.for('rxraft.loginScope');
 
 export function scopeOf(app: object): LoginScope | undefined {
   return Reflect.get(app, loginScope) as LoginScope | undefined;

@@ -1,7 +1,8 @@
 /** Remembers which trigger has thrown an error, so that the error itself stays as it was thrown. */
 import { errorMessage } from '../../errors.js';
+import { shared } from '../../shared.js';
 
-const triggers = new WeakMap<object, string>();
+const triggers = /* @__PURE__ */ shared('blamedTriggers', new WeakMap<object, string>());
 
 /** Returns the error. Any other thrown value becomes an Error. */
 export function blame(trigger: string, thrown: unknown): unknown {

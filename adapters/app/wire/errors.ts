@@ -1,6 +1,7 @@
 /** The errors of commands and queries, as their callers get them. */
 import type { Outcome } from '../../errors.js';
 import { errorMessage, RequestError } from '../../errors.js';
+import { shared } from '../../shared.js';
 import { strictJson } from './json.js';
 
 /** A bad field of an input. */
@@ -42,7 +43,7 @@ export const codes = {
 } as const;
 
 /** For the errors whose `data` JSON has changed. Their constructor has no node to warn with. */
-const warnings = new WeakMap<AppError, string>();
+const warnings = /* @__PURE__ */ shared('errorWarnings', new WeakMap<AppError, string>());
 
 /** A command or query has no result. Only with the outcome `unknown` may it have had an effect. */
 export class AppError extends RequestError {

@@ -1,5 +1,6 @@
 /** Counts the subscribers that share a lock as one owner. The last one releases it. */
 import { BehaviorSubject, filter, take } from 'rxjs';
+import { shared } from '../../shared.js';
 import type { LockResult } from './locks.js';
 
 type Word = Promise<LockResult>;
@@ -56,7 +57,10 @@ class Wishes {
   }
 }
 
-const wishesOfAll = new WeakMap<object, Map<string, Wishes>>();
+const wishesOfAll = /* @__PURE__ */ shared(
+  'lockWishes',
+  new WeakMap<object, Map<string, Wishes>>(),
+);
 
 export function wishesOf(replica: object, who: string): Wishes {
   const all = wishesOfAll.get(replica) ?? new Map<string, Wishes>();

@@ -4,6 +4,7 @@
  */
 import type { Observable } from 'rxjs';
 import { BehaviorSubject, defer, of, switchAll, tap } from 'rxjs';
+import { shared } from '../../shared.js';
 import type { PeerChannel } from './options.js';
 
 /** For one subscription to `channel$`. `isConnected$` emits the current value at once. */
@@ -12,8 +13,14 @@ export interface Link {
   readonly isConnected$: Observable<boolean>;
 }
 
-const linkMakers = new WeakMap<Observable<PeerChannel>, () => Link>();
-const states = new WeakMap<PeerChannel, Observable<boolean>>();
+const linkMakers = /* @__PURE__ */ shared(
+  'linkMakers',
+  new WeakMap<Observable<PeerChannel>, () => Link>(),
+);
+const states = /* @__PURE__ */ shared(
+  'linkStates',
+  new WeakMap<PeerChannel, Observable<boolean>>(),
+);
 
 /** Channels for which `linkOf` knows the state of the connection. */
 export function channelsWith(makeLink: () => Link): Observable<PeerChannel> {

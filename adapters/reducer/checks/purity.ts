@@ -1,4 +1,5 @@
 /** Finds reducers that would not do the same on each node. */
+import { shared } from '../../shared.js';
 
 type Owner = Record<string, (...given: unknown[]) => unknown>;
 
@@ -13,7 +14,10 @@ const functions = [
 /** Only the first commands are observed, because that takes some microseconds for each. */
 const observedCommands = 1000;
 
-const innerReducers = new WeakMap<object, readonly object[]>();
+const innerReducers = /* @__PURE__ */ shared(
+  'innerReducers',
+  new WeakMap<object, readonly object[]>(),
+);
 
 /** Notes the reducers that a wrapping reducer calls, for `sourceOf`. */
 export function noteInnerReducers(reducer: object, inner: readonly object[]): void {

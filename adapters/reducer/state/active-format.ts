@@ -2,6 +2,7 @@
 import { logFormats } from '../../replica/formats.js';
 import type { MachineFormat } from '../../replica/machine.js';
 import type { MachineHead } from '../../replica/state/snapshot-head.js';
+import { shared } from '../../shared.js';
 import type { VersionedState } from './versions.js';
 
 export class ReducerFormat implements MachineFormat {
@@ -34,14 +35,14 @@ type Claims = Pick<ReducerFormat, 'active' | 'wanted'>;
  * Of the command that is being applied. Programs call the recipes from their own reducers, and need
  * not pass on a third argument. As an argument, it would change what their stored logs mean.
  */
-let current: Claims | null = null;
+const applying = /* @__PURE__ */ shared<{ format: Claims | null }>('applying', { format: null });
 
 export function withFormat<T>(format: Claims, reduce: () => T): T {
-  current = format;
+  applying.format = format;
   try {
     return reduce();
   } finally {
-    current = null;
+    applying.format = null;
   }
 }
 
@@ -51,6 +52,7 @@ export function withFormat<T>(format: Claims, reduce: () => T): T {
  * only the commands that a node has accepted.
  */
 export function claimFormat(format: number): boolean {
+  const current = applying.format;
   if (current === null) return true;
   current.wanted = Math.max(current.wanted, format);
   return current.active >= format;

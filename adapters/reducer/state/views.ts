@@ -2,15 +2,16 @@
  * Hides the bookkeeping of recipes from programs. Reducers, snapshots and checksums get the whole
  * state, which must be the same on nodes of all releases.
  */
+import { shared } from '../../shared.js';
 import { fieldsOf } from './misread.js';
 
 /** Returns the state itself if there is nothing to hide. */
 export type View = (state: unknown) => unknown;
 
 /** By reducer, and by initial state: that also finds a recipe within a program's own reducer. */
-export const views = new WeakMap<object, View | undefined>();
+export const views = /* @__PURE__ */ shared('views', new WeakMap<object, View | undefined>());
 
-const wholeStates = new WeakMap<object, object>();
+const wholeStates = /* @__PURE__ */ shared('wholeStates', new WeakMap<object, object>());
 
 /** How many levels of an initial state are searched for that of a recipe. */
 const maxDepth = 4;

@@ -9,7 +9,7 @@ export type Purpose = 'renewal' | 'release';
 /** A client that closes, or a node that stops, waits at most this long for its releases. */
 export const releaseTimeoutMs = 2000;
 
-const purposeKey = Symbol('purpose');
+const purposeKey = Symbol.for('rxraft.purpose');
 
 /** Options for the `dispatch` of a replica. */
 export function withPurpose(purpose: Purpose | undefined): object {

@@ -14,7 +14,7 @@ export interface QueryState<Value> {
 }
 
 /** Pass it as the input, and the hook does not subscribe. */
-export const skip: unique symbol = Symbol();
+export const skip: unique symbol = Symbol.for('rxraft.skip');
 
 /** The arguments of a query, of which any may be `skip`. */
 export type Skippable<Args extends unknown[]> =

@@ -1,10 +1,14 @@
 import { useEffect, useRef } from 'react';
 import type { Observable } from 'rxjs';
 import { filter, take, tap } from 'rxjs';
+import { shared } from '../../../shared.js';
 import { Refused } from '../../wire/errors.js';
 
 /** An error boundary unmounts the component, so only the refusal still leads to its query. */
-const sources = new WeakMap<Refused, Observable<unknown>>();
+const sources = /* @__PURE__ */ shared(
+  'refusalSources',
+  new WeakMap<Refused, Observable<unknown>>(),
+);
 
 /** Lets `useRecovery` find this stream by the refusals that it emits. */
 export function recoverable<Value>(source$: Observable<Value>): Observable<Value> {

@@ -1,0 +1,14 @@
+/** What the tests pass from one copy of the package to the other. */
+export { defineLogin } from '../../adapters/app/auth/index.js';
+export { optimistic, paged } from '../../adapters/app/client/connect.js';
+export { skip, useQuery } from '../../adapters/app/client/react.js';
+export { defineApp, migration, Refused, table } from '../../adapters/app/index.js';
+export { turnScheduler } from '../../adapters/clock/index.js';
+export { wallClockOf } from '../../adapters/clock/turn-scheduler.js';
+export { lock as firstLock, locks as firstLocks } from '../../adapters/compat/recipes/locks.js';
+export { channelsWith } from '../../adapters/network/channel/link.js';
+export * as recipes from '../../adapters/recipes/index.js';
+export { claimUpgrade } from '../../adapters/recipes/removal.js';
+export { wholeState } from '../../adapters/reducer/state/views.js';
+export { withPurpose } from '../../adapters/replica/requests/purpose.js';
+export { lockingOpenings } from '../../adapters/storage/locking.js';
