@@ -1,9 +1,9 @@
 /**
  * Lets `instanceof` recognize the errors of another copy of the package, as in a bundled route.
  *
- * Each error class has a brand, which is the same in all copies, and each class that extends `Error`
- * itself answers `instanceof` with `isInstance`. Both are static methods, because a bundler can't
- * drop an unused class that has a static field or block. The published types omit them.
+ * Each exported error class has a brand, which is the same in all copies. A class that extends
+ * `Error` itself also answers `instanceof` with `isInstance`. Both are static methods, because a
+ * bundler can't drop an unused class with a static field or block. The published types omit them.
  */
 interface ErrorClass {
   readonly prototype: object;

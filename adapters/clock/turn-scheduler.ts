@@ -44,7 +44,7 @@ const realScheduler = schedulerOn(realTimers);
 /** Follows the fake timers of a test runner. */
 const globalScheduler = schedulerOn(globalThis);
 
-/** A recipe gets the scheduler of its replica, which another copy of the package may have started. */
+/** A recipe gets the scheduler of its replica, which may be of another copy of the package. */
 const turnSchedulers = shared('turnSchedulers', new WeakSet<SchedulerLike>());
 turnSchedulers.add(turnScheduler).add(realScheduler).add(globalScheduler);
 

@@ -75,7 +75,10 @@ const secondCopy = '/adapters/app/client/hooks/use-recovery.ts?copy';
 
 it.each([
   ['the same copy', { useRecovery }],
-  ['another copy', (await import(/* @vite-ignore */ secondCopy)) as { useRecovery: typeof useRecovery }],
+  [
+    'another copy',
+    (await import(/* @vite-ignore */ secondCopy)) as { useRecovery: typeof useRecovery },
+  ],
 ])('useRecovery of %s of its module notices the end of a refusal', async (_, copy) => {
   const { source, textAfter } = await suspend('a');
   const refusal = new Refused('forbidden');

@@ -2,13 +2,14 @@
 import { betterAuth } from 'better-auth';
 import { createElement } from 'react';
 import { renderToString } from 'react-dom/server';
-import { defer, firstValueFrom, NEVER, noop, of } from 'rxjs';
+import { defer, firstValueFrom, noop, of } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { layoutOf } from '../../adapters/app/data/layout.js';
 import type { TableWriter } from '../../adapters/app/index.js';
 import { publicError } from '../../adapters/app/wire/errors.js';
 import { linkOf } from '../../adapters/network/channel/link.js';
+import type { PeerChannel } from '../../adapters/network/channel/options.js';
 import { sourceOf } from '../../adapters/reducer/checks/purity.js';
 import { withFormat } from '../../adapters/reducer/state/active-format.js';
 import { purposeIn } from '../../adapters/replica/requests/purpose.js';
@@ -39,7 +40,11 @@ describe.each([
   describe('an app', () => {
     const { app, command, query, trigger } = copy.defineApp({
       user: z.string(),
-      tables: { letters: copy.table(z.number(), { migrations: { one: copy.migration(() => 1, { triggers: 'none' }) } }) },
+      tables: {
+        letters: copy.table(z.number(), {
+          migrations: { one: copy.migration(() => 1, { triggers: 'none' }) },
+        }),
+      },
     });
     const letters = app({
       add: command.use(({ user }) => {
@@ -81,7 +86,7 @@ describe.each([
     });
 
     it('skip skips a query', () => {
-      const Probe = (): string => String(own.useQuery((_: string) => NEVER, copy.skip).isLoading);
+      const Probe = (): string => String(own.useQuery((id: string) => of(id), copy.skip).isLoading);
       expect(renderToString(createElement(Probe))).toBe('false');
     });
   });
@@ -142,22 +147,22 @@ describe.each([
   });
 
   describe('a recipe', () => {
-    const parts = { locks: copy.recipes.locks, rates: copy.recipes.rates };
+    const parts = { locks: copy.locks, rates: copy.rates };
 
     function start() {
       const onWarning = vi.fn();
-      const options = { ...copy.recipes.slices(parts), ids: ['a'], onWarning };
+      const options = { ...copy.slices(parts), ids: ['a'], onWarning };
       const scheduler = own.turnScheduler;
       const node = started(() => new ReplicaCluster({ ...options, scheduler })).node('a');
-      return { node, onWarning, locks: copy.recipes.slice(node, parts, 'locks') };
+      return { node, onWarning, locks: copy.slice(node, parts, 'locks') };
     }
 
     it('waits for a lock that its own node holds, and warns through that node', async () => {
       const { locks, onWarning } = start();
       const held: string[] = [];
-      const first = own.recipes.lock(locks, 'l').subscribe(() => held.push('first'));
+      const first = own.lock(locks, 'l').subscribe(() => held.push('first'));
       await pass(2000);
-      copy.recipes.lock(locks, 'l').subscribe(() => held.push('second'));
+      copy.lock(locks, 'l').subscribe(() => held.push('second'));
       await pass(12_000);
       expect(held).toEqual(['first']);
       expect(onWarning.mock.calls).toEqual([[expect.stringContaining('lock l')]]);
@@ -173,22 +178,13 @@ describe.each([
         dispatch: (command, how) =>
           command.type === 'release' ? Promise.reject(new Error()) : locks.dispatch(command, how),
       };
-      const first = await settle(firstValueFrom(own.recipes.lock(failing, 'l')));
-      expect(await settle(firstValueFrom(copy.recipes.lock(locks, 'l')))).toBeGreaterThan(first);
-    });
-
-    it("shares the first release's lock until its last subscriber leaves", async () => {
-      const node = started(() => new ReplicaCluster({ ...own.firstLocks, ids: ['a'] })).node('a');
-      const [first] = [own, copy].map((each) => each.firstLock(node, 'l').subscribe());
-      await pass(2000);
-      first?.unsubscribe();
-      await pass(200);
-      expect(Object.keys(node.state)).toEqual(['l']);
+      const first = await settle(firstValueFrom(own.lock(failing, 'l')));
+      expect(await settle(firstValueFrom(copy.lock(locks, 'l')))).toBeGreaterThan(first);
     });
 
     it('hides its bookkeeping from the state of the node', async () => {
       const { node, locks } = start();
-      for (const owner of ['x', 'y']) copy.recipes.lock(locks, 'l', { owner }).subscribe(noop);
+      for (const owner of ['x', 'y']) copy.lock(locks, 'l', { owner }).subscribe(noop);
       await pass(3000);
       expect(Object.keys(node.state.locks)).toEqual(['l']);
       expect(Object.keys(own.wholeState(node.state.locks))).toHaveLength(2);
@@ -211,13 +207,13 @@ describe.each([
     });
 
     it('slices show the node the source of their reducers', () => {
-      expect(sourceOf(copy.recipes.slices(parts).reducer)).toContain(String(parts.locks.reducer));
+      expect(sourceOf(copy.slices(parts).reducer)).toContain(String(parts.locks.reducer));
     });
   });
 
   it('channels tell a room that their relay is down', async () => {
     const channels = copy.channelsWith(() => ({
-      channel$: of({} as never),
+      channel$: of({} as PeerChannel),
       isConnected$: of(false),
     }));
     expect(await firstValueFrom(linkOf(channels).isConnected$)).toBe(false);
