@@ -2,13 +2,14 @@
  * Decoding a collection of `immutable` needs another one of the program, and a store opens before
  * the program names one. So such a state is stored and sent sealed, and the state machine opens it.
  */
+import { shared } from '../shared.js';
 
 /** Plain data, so that each store and network can hold it. */
 export interface SealedState {
   readonly $sealedState: Uint8Array;
 }
 
-const seals = new WeakMap<object, () => SealedState>();
+const seals = /* @__PURE__ */ shared('seals', new WeakMap<object, () => SealedState>());
 
 /** The data itself stays as it is, because a codec or an adapter of the user may expect that. */
 export function offerSeal(data: object, seal: () => SealedState): void {

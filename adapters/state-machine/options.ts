@@ -5,7 +5,6 @@ import type { LogEntries } from '../../lib/entries.js';
 import type { LogIndex, LogPosition } from '../../lib/position.js';
 import { validateValue, sizeOfValue } from '../codec/values.js';
 import { isBareState } from './outcome.js';
-import { snapshotSettings } from './snapshot-data.js';
 
 /**
  * The position of a command: its log entry, and its offset in the entry, from 0 on, because the
@@ -224,13 +223,16 @@ export function stateMachineSettings<State, Command, Result, Batch, Data>(
     limits.maxBatchCommands = commandsPerEntry - 1;
   }
   return {
-    ...snapshotSettings(options),
+    reducer: options.reducer,
     initialState: options.initialState,
-    // The casts match the default of the type parameter: Batch is the list of commands.
+    // The casts match the defaults of the type parameters: Batch is the list of commands, and Data
+    // is the state.
     pack: options.pack ?? ((commands) => plain(commands) as Batch),
     unpack: options.unpack ?? ((batch) => batch as unknown as readonly Command[]),
     trailerBytes,
     copyCommands: options.copyCommands ?? true,
+    save: options.save ?? ((state) => state as unknown as Data),
+    load: options.load ?? ((data) => data as unknown as State),
     loadEntries: options.loadEntries ?? ((given) => given),
     snapshotEvery: { entries, commands, bytes, ms },
     sizeOfSnapshot: options.sizeOfSnapshot ?? byteLength,

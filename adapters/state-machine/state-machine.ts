@@ -2,20 +2,16 @@
  * The replicated state machine (§2): applies a reducer to the log, and sends the commands and reads
  * of clients to the core.
  */
-import type { OperatorFunction } from 'rxjs';
-import { BehaviorSubject, Observable } from 'rxjs';
+import type { Observable, OperatorFunction } from 'rxjs';
 import type { StateMachineAction } from '../../lib/action.js';
 import type { ClusterConfig } from '../../lib/cluster-config.js';
 import type { StateMachineInput } from '../../lib/input.js';
 import type { LogIndex, LogPosition, NodeId } from '../../lib/position.js';
-import type { Receiver } from '../clock/virtual-time.js';
-import { promiseOf } from '../clock/virtual-time.js';
-import { AppliedLog } from './applied-log.js';
-import { atTheCall } from './at-the-call.js';
-import { copyCommand } from './copy-command.js';
+import { stateMachineOf } from './assemble.js';
 import type { Returning, StateMachineOptions } from './options.js';
 import { stateMachineSettings } from './options.js';
-import { Requests } from './requests.js';
+import type { Requests } from './requests.js';
+import { snapshotSettings } from './snapshot-data.js';
 
 export { ConfigError } from '../../lib/config.js';
 export {
@@ -190,60 +186,5 @@ export function stateMachine<
   const settings = stateMachineSettings<State, Command, Result | Returned['result'], Batch, Data>(
     options,
   );
-  const requests = new Requests(settings);
-  const state$ = new BehaviorSubject(settings.initialState);
-  const log = new AppliedLog(settings, requests, state$);
-  const promised = <T>(start: (receiver: Receiver<T>) => void): Promise<T> =>
-    promiseOf(start, settings.scheduler);
-  const observed = <T>(start: (receiver: Receiver<T>) => void): Observable<T> =>
-    new Observable((subscriber) =>
-      start({
-        resolve: (value) =>
-          log.whenApplied(() => {
-            subscriber.next(value);
-            subscriber.complete();
-          }),
-        reject: (error) => log.whenApplied(() => subscriber.error(error)),
-      }),
-    );
-  const kept = atTheCall();
-  let used = false;
-  return {
-    adapter: (action$) =>
-      new Observable((subscriber) => {
-        if (used) {
-          subscriber.error(
-            new Error('a state machine can be subscribed only once: create another one'),
-          );
-          return;
-        }
-        used = true;
-        log.run(action$, subscriber);
-      }),
-    requests,
-    dispatch: (command) => promised((receiver) => requests.dispatch(command, receiver)),
-    dispatch$: (command) => {
-      const commandOf = settings.copyCommands
-        ? kept('dispatch$', () => copyCommand(command).copy)
-        : () => command;
-      return observed((receiver) => requests.dispatch(commandOf(), receiver));
-    },
-    read: () => promised((receiver) => requests.read(receiver)),
-    read$: () => observed((receiver) => requests.read(receiver)),
-    changeConfig: (config) => promised((receiver) => requests.changeConfig(config, receiver)),
-    transferLeadership: (to) => promised((receiver) => requests.transferLeadership(to, receiver)),
-    createCluster: (voters) => promised((receiver) => requests.createCluster(voters, receiver)),
-    takeSnapshot: () => log.takeSnapshot(),
-    state$: state$.asObservable(),
-    get state() {
-      return state$.value;
-    },
-    get appliedIndex() {
-      return log.applied.index;
-    },
-    get appliedPosition() {
-      return log.applied;
-    },
-    appliedIndex$: log.applied$.asObservable(),
-  };
+  return stateMachineOf({ ...settings, ...snapshotSettings(options) });
 }

@@ -9,6 +9,7 @@ import type { Recovered } from '../../lib/config.js';
 import type { StorageInput } from '../../lib/input.js';
 import type { LogIndex } from '../../lib/position.js';
 import { errorMessage } from '../errors.js';
+import { shared } from '../shared.js';
 import type { SnapshotEncoding } from './snapshot-encoding.js';
 import { SnapshotEncoder } from './snapshot-encoding.js';
 import { requireStartFrom } from './start-check.js';
@@ -103,7 +104,7 @@ export function invalidWrite(where: string, cause: unknown): StoreError {
 }
 
 /** The `close` of each store whose node has ended, by its place, until it is closed. */
-const ending = new Map<string, () => Promise<void>>();
+const ending = /* @__PURE__ */ shared('endingStores', new Map<string, () => Promise<void>>());
 
 /** Resolves when no ended node of this program holds the folder or database. */
 export async function released(where: string): Promise<void> {

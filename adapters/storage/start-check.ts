@@ -6,10 +6,11 @@ import type { Recovered } from '../../lib/config.js';
 import type { LogEntries } from '../../lib/entries.js';
 import { contains, lastIndex, lastPosition, termAt } from '../../lib/entries.js';
 import { origin, samePosition } from '../../lib/position.js';
+import { shared } from '../shared.js';
 import { StoreError } from './store.js';
 
 /** Where each recovered log was read. The logs of two clusters can end at the same position. */
-const sources = new WeakMap<LogEntries, unknown>();
+const sources = /* @__PURE__ */ shared('logSources', new WeakMap<LogEntries, unknown>());
 
 /**
  * Errors with a StoreError 'foreign' at the first write of a core that started with another log,

@@ -3,9 +3,16 @@ export { defineLogin } from '../../adapters/app/auth/index.js';
 export { optimistic, paged } from '../../adapters/app/client/connect.js';
 export { skip, useQuery } from '../../adapters/app/client/react.js';
 export { defineApp, migration, Refused, table } from '../../adapters/app/index.js';
+export { valueCodec } from '../../adapters/codec/values.js';
 export { turnScheduler } from '../../adapters/clock/index.js';
 export { wallClockOf } from '../../adapters/clock/turn-scheduler.js';
 export { channelsWith } from '../../adapters/network/channel/link.js';
+export { channelNetwork } from '../../adapters/network/channel/channel-network.js';
+export { claimPath } from '../../adapters/network/websocket/upgrade.js';
+export {
+  acceptPeers,
+  websocketNetwork,
+} from '../../adapters/network/websocket/websocket-network.js';
 export { lock, locks, rates, slice, slices } from '../../adapters/recipes/index.js';
 export { claimUpgrade } from '../../adapters/recipes/removal.js';
 export { wholeState } from '../../adapters/reducer/state/views.js';

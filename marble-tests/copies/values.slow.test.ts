@@ -1,13 +1,16 @@
 /** Each test gives this copy of the package something of another copy, and as a control its own. */
+import { createServer } from 'node:http';
 import { betterAuth } from 'better-auth';
 import { createElement } from 'react';
 import { renderToString } from 'react-dom/server';
-import { defer, firstValueFrom, noop, of } from 'rxjs';
+import { defer, firstValueFrom, NEVER, noop, of, tap } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { layoutOf } from '../../adapters/app/data/layout.js';
 import type { TableWriter } from '../../adapters/app/index.js';
 import { publicError } from '../../adapters/app/wire/errors.js';
+import { stateCodec } from '../../adapters/codec/state-codec.js';
+import { findStreams } from '../../adapters/network/channel/find-streams.js';
 import { linkOf } from '../../adapters/network/channel/link.js';
 import type { PeerChannel } from '../../adapters/network/channel/options.js';
 import { sourceOf } from '../../adapters/reducer/checks/purity.js';
@@ -220,6 +223,47 @@ describe.each([
     const piped = linkOf(defer(() => channels));
     await firstValueFrom(piped.channel$);
     expect(await firstValueFrom(piped.isConnected$)).toBe(false);
+  });
+
+  it('valueCodec takes a Map as the codec of snapshots', () => {
+    const { encode, decode } = stateCodec(copy.valueCodec());
+    expect(decode(encode(new Map([[1, 2]])))).toEqual(new Map([[1, 2]]));
+  });
+
+  it('channelNetwork shows its streams behind a tap', () => {
+    const codec = copy.valueCodec();
+    const network = copy.channelNetwork({
+      cluster: 'c',
+      id: 'a',
+      channels: NEVER,
+      commands: codec,
+      snapshots: codec,
+    });
+    const found = findStreams(() => NEVER.pipe(tap(noop), network).subscribe().unsubscribe());
+    expect(found).toBe(network.streams);
+  });
+
+  it('a path of a server is taken for this copy, too', () => {
+    const server = createServer();
+    const release = copy.claimPath(server, '/live', noop);
+    onTestFinished(() => release?.());
+    expect(own.claimPath(server, '/live', noop)).toBeNull();
+  });
+
+  it('a group on a server refuses a second one of its name', async () => {
+    const [server, codec] = [createServer(), own.valueCodec()];
+    const options = {
+      cluster: 'c',
+      id: 'a',
+      peers: () => undefined,
+      commands: codec,
+      snapshots: codec,
+    };
+    const groupOf = ({ websocketNetwork, acceptPeers }: typeof own) =>
+      NEVER.pipe(websocketNetwork({ ...options, sockets: acceptPeers(server) }));
+    const first = groupOf(copy).subscribe();
+    onTestFinished(() => first.unsubscribe());
+    await expect(firstValueFrom(groupOf(own))).rejects.toThrow('already runs on this server');
   });
 
   it('usingStore knows that an opening takes a lock', () => {

@@ -1,11 +1,16 @@
 /** Fixed values in the formats that nodes store or exchange, as base64. */
+import { List } from 'immutable';
 import { cancelCall } from '../../adapters/app/wire/frames.js';
 import { encodeBatch, encodeOutcomes } from '../../adapters/app/leader/calls.js';
+import { seal, stateCodec } from '../../adapters/codec/state-codec.js';
 import { valueCodec } from '../../adapters/codec/values.js';
 import { keyValueMachine } from '../../adapters/key-value/machine.js';
 import { packBatch } from '../../adapters/replica/requests/command-log.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
+import type { LoggedFile } from '../../adapters/storage/disk/log-blocks.js';
+import { packBlock } from '../../adapters/storage/disk/log-blocks.js';
 import { RecordBuilder } from '../../adapters/storage/disk/log-record.js';
+import { clusterOf } from '../../lib/index.js';
 import { inlined, transactions, upgradedStore } from '../fuzz/samples.js';
 
 export async function encodings(): Promise<Record<string, string>> {
@@ -21,8 +26,15 @@ export async function encodings(): Promise<Record<string, string>> {
   const record = new RecordBuilder();
   record.add([value]);
   const call = { name: 'order', input: value, owner: 'ann', requestId: 'r', sequence: 2 };
+  const data: LoggedFile = { digest: 'a'.repeat(64), pieces: 1, bytes: 2, codec: 'given' };
+  const snapshot = { position: { term: 1, index: 7 }, config: clusterOf(['a']), data };
   const all = {
     value,
+    'state with a Map': stateCodec(valueCodec()).encode(new Map([['tags', new Set([1])]])),
+    'sealed state': seal(List([1]), List()).$sealedState,
+    'snapshot that a disk store has encoded': Buffer.concat(
+      packBlock({ type: 'snapshot', snapshot }),
+    ),
     batch,
     'record on disk': record.seal(7, { number: 1, checksum: 2 }, true).bytes,
     'transaction that reads': transactions.read,

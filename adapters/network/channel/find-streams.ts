@@ -1,24 +1,17 @@
-/**
- * Finds the streams of a `channelNetwork` behind other operators, such as `tap`. `pipe` drops the
- * property `streams`, but it subscribes to each of its operators synchronously.
- */
+/** Finds the streams of a `channelNetwork` behind other operators, such as `tap`. */
+import { whileSubscribing } from '../while-subscribing.js';
 import type { PeerStreams } from './streams.js';
 
-let found: Set<PeerStreams> | null = null;
+const found = /* @__PURE__ */ whileSubscribing<Set<PeerStreams>>('foundStreams');
 
 /** A network calls this when it is subscribed. */
 export function announceStreams(streams: PeerStreams): void {
-  found?.add(streams);
+  found.current()?.add(streams);
 }
 
 /** Returns the streams of the network that `subscribe` starts, if that is exactly one. */
 export function findStreams(subscribe: () => void): PeerStreams | undefined {
-  const outer = found;
-  const own = (found = new Set());
-  try {
-    subscribe();
-  } finally {
-    found = outer;
-  }
-  return own.size === 1 ? [...own][0] : undefined;
+  const all = new Set<PeerStreams>();
+  found.run(all, subscribe);
+  return all.size === 1 ? [...all][0] : undefined;
 }

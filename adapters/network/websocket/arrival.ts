@@ -8,6 +8,7 @@
  */
 import { defer, EMPTY, finalize, Observable, share, Subscription, takeWhile } from 'rxjs';
 import type { WebSocket } from 'ws';
+import { shared } from '../../shared.js';
 import type { HandshakeFault } from '../network.js';
 import { addressOf } from './fair-limit.js';
 import type { Group } from './group.js';
@@ -26,7 +27,7 @@ type Greeting = Hello | HandshakeFault | 'tooLong';
 /** An application may use close codes from 4000. */
 const rejectedCode = 4001;
 
-const arrivals = new WeakMap<WebSocket, Arrival>();
+const arrivals = shared('arrivals', new WeakMap<WebSocket, Arrival>());
 
 /** The same for all groups that get this connection. */
 export function arrivalOf(connection: Connection): Arrival {

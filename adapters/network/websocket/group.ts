@@ -2,13 +2,15 @@
 import type { Server } from 'node:http';
 import type { Subscriber } from 'rxjs';
 import { currentScheduler } from '../../clock/turn-scheduler.js';
+import { shared } from '../../shared.js';
 import { FairLimit } from '../fair-limit.js';
+import { whileSubscribing } from '../while-subscribing.js';
 import type { LinkSettings } from './options.js';
 
-/** The group that is subscribing to its `sockets` right now. */
-let subscribing: Group | null = null;
+/** The group that is subscribing to its `sockets` right now, for `joinServer`. */
+export const subscribing = whileSubscribing<Group>('subscribingGroup');
 
-const groupsByServer = new WeakMap<Server, Set<Group>>();
+const groupsByServer = shared('groups', new WeakMap<Server, Set<Group>>());
 
 /** One subscription of a `websocketNetwork`. */
 export class Group {
@@ -44,23 +46,9 @@ export class Group {
   }
 }
 
-/**
- * Lets `joinServer` find the group while `subscribe` runs. A subscription passes through operators
- * such as `tap` synchronously, while they would drop a property of the Observable.
- */
-export function subscribeAs(group: Group, subscribe: () => void): void {
-  const outer = subscribing;
-  subscribing = group;
-  try {
-    subscribe();
-  } finally {
-    subscribing = outer;
-  }
-}
-
 /** Adds the subscribing group, if there is one, to a server. Returns a function that removes it. */
 export function joinServer(server: Server): () => void {
-  const group = subscribing;
+  const group = subscribing.current();
   if (group === null) return () => undefined;
   const groups = groupsByServer.get(server) ?? new Set<Group>();
   group.checkName(groups);

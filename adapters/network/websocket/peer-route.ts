@@ -3,6 +3,7 @@ import type { IncomingMessage, Server } from 'node:http';
 import type { Observable } from 'rxjs';
 import { defer, filter, finalize, share, switchMap, throwError, timer } from 'rxjs';
 import { currentScheduler } from '../../clock/turn-scheduler.js';
+import { shared } from '../../shared.js';
 import { peerPath } from './connection.js';
 import type { PeerSocket } from './options.js';
 import { acceptSockets } from './upgrade.js';
@@ -18,7 +19,7 @@ interface Route {
   readonly socket$: Observable<PeerSocket>;
 }
 
-const routes = new WeakMap<Server, Route>();
+const routes = shared('peerRoutes', new WeakMap<Server, Route>());
 
 /**
  * The connections that `isPeer` admits. Errors if the route has another `maxPayload`, because `ws`

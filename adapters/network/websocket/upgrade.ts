@@ -5,6 +5,7 @@ import { Server as TlsServer } from 'node:tls';
 import { Observable } from 'rxjs';
 import type { WebSocket } from 'ws';
 import { WebSocketServer } from 'ws';
+import { shared } from '../../shared.js';
 import { closeCode, peerPath } from './connection.js';
 import type { Named } from './fair-limit.js';
 import { FairLimit } from '../fair-limit.js';
@@ -35,7 +36,7 @@ interface Router {
   readonly remove: () => void;
 }
 
-const routers = new WeakMap<Server, Router>();
+const routers = shared('routers', new WeakMap<Server, Router>());
 
 /**
  * The WebSockets that clients open on a path of a server. Never completes; unsubscribing closes all
@@ -90,7 +91,7 @@ export function claimPath(server: Server, path: string, handler: Handler): (() =
   };
 }
 
-const ownListeners = new WeakSet<Handler>();
+const ownListeners = shared('upgradeListeners', new WeakSet<Handler>());
 
 /** The `upgrade` listeners of `ws` and Fastify destroy a connection for a path that they lack. */
 function hideRoutes(server: Server): void {

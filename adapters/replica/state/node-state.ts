@@ -4,9 +4,9 @@ import { firstValueFrom, identity, pipe, timer } from 'rxjs';
 import type { Adapters } from '../../../lib/loop.js';
 import type { LogIndex, LogPosition } from '../../../lib/position.js';
 import { NotApplied } from '../../errors.js';
+import { stateMachineOf } from '../../state-machine/assemble.js';
 import { stateMachineSettings } from '../../state-machine/options.js';
 import type { StateMachine } from '../../state-machine/state-machine.js';
-import { stateMachine } from '../../state-machine/state-machine.js';
 import { onEach } from '../duties/duty.js';
 import type { Checkpoint } from '../file/checkpoint.js';
 import type { FiledState } from '../file/filed-state.js';
@@ -68,7 +68,7 @@ export function nodeState<S>(
   const { file } = machine;
   const applied = (): LogPosition => log.appliedPosition;
   const filed = file && largeData?.filedState(parts, file, store, saved, applied);
-  const log = stateMachine<ReplicatedState, LogItem, Bytes, Batch, S | Resumption<S>>({
+  const settings = stateMachineSettings<ReplicatedState, LogItem, Bytes, Batch, S | Resumption<S>>({
     reducer: (state, item, at) => ({ state, result: state.apply(item, at) }),
     initialState: replicated,
     copyCommands: false,
@@ -90,6 +90,7 @@ export function nodeState<S>(
     ...(snapshotEvery !== undefined && { snapshotEvery }),
     ...(options.scheduler !== null && { scheduler }),
   });
+  const log = stateMachineOf(settings);
   // A loaded snapshot replaces the state here, so that state, index and recent commands match.
   log.state$.subscribe(() => {
     if (saved.replace(log.appliedIndex)) filed?.keeper.onReplaced();

@@ -115,7 +115,7 @@ export interface DiskStore<C, S = SnapshotFile> extends Store<C, S> {
  * loop(core, { ...others, storage }).subscribe();
  * ```
  */
-export function diskStore<C, S>(
+export function diskStore<C, S = SnapshotFile>(
   options: DiskStoreOptions<C> & { readonly snapshots: Codec<S> },
 ): Promise<DiskStore<C, S>>;
 /**

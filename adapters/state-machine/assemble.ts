@@ -1,0 +1,71 @@
+/** Joins the requests and the applied log into the `StateMachine` that a program holds. */
+import { BehaviorSubject, Observable } from 'rxjs';
+import type { Receiver } from '../clock/virtual-time.js';
+import { promiseOf } from '../clock/virtual-time.js';
+import { AppliedLog } from './applied-log.js';
+import { atTheCall } from './at-the-call.js';
+import { copyCommand } from './copy-command.js';
+import type { StateMachineSettings } from './options.js';
+import { Requests } from './requests.js';
+import type { StateMachine } from './state-machine.js';
+
+export function stateMachineOf<State, Command, Result, Batch, Data>(
+  settings: StateMachineSettings<State, Command, Result, Batch, Data>,
+): StateMachine<State, Command, Result, Batch, Data> {
+  const requests = new Requests(settings);
+  const state$ = new BehaviorSubject(settings.initialState);
+  const log = new AppliedLog(settings, requests, state$);
+  const promised = <T>(start: (receiver: Receiver<T>) => void): Promise<T> =>
+    promiseOf(start, settings.scheduler);
+  const observed = <T>(start: (receiver: Receiver<T>) => void): Observable<T> =>
+    new Observable((subscriber) =>
+      start({
+        resolve: (value) =>
+          log.whenApplied(() => {
+            subscriber.next(value);
+            subscriber.complete();
+          }),
+        reject: (error) => log.whenApplied(() => subscriber.error(error)),
+      }),
+    );
+  const kept = atTheCall();
+  let used = false;
+  return {
+    adapter: (action$) =>
+      new Observable((subscriber) => {
+        if (used) {
+          subscriber.error(
+            new Error('a state machine can be subscribed only once: create another one'),
+          );
+          return;
+        }
+        used = true;
+        log.run(action$, subscriber);
+      }),
+    requests,
+    dispatch: (command) => promised((receiver) => requests.dispatch(command, receiver)),
+    dispatch$: (command) => {
+      const commandOf = settings.copyCommands
+        ? kept('dispatch$', () => copyCommand(command).copy)
+        : () => command;
+      return observed((receiver) => requests.dispatch(commandOf(), receiver));
+    },
+    read: () => promised((receiver) => requests.read(receiver)),
+    read$: () => observed((receiver) => requests.read(receiver)),
+    changeConfig: (config) => promised((receiver) => requests.changeConfig(config, receiver)),
+    transferLeadership: (to) => promised((receiver) => requests.transferLeadership(to, receiver)),
+    createCluster: (voters) => promised((receiver) => requests.createCluster(voters, receiver)),
+    takeSnapshot: () => log.takeSnapshot(),
+    state$: state$.asObservable(),
+    get state() {
+      return state$.value;
+    },
+    get appliedIndex() {
+      return log.applied.index;
+    },
+    get appliedPosition() {
+      return log.applied;
+    },
+    appliedIndex$: log.applied$.asObservable(),
+  };
+}
