@@ -362,9 +362,9 @@ export function changedArguments(name: string): string {
 }
 
 /** The warning for each snapshot that is left out, because its state can't be encoded. */
-export function warnOfUnsavedState(error: unknown, remedy: string): void {
+export function warnOfUnsavedState(error: unknown): void {
   console.warn(
     `rxraft: the state can't be saved in a snapshot (${errorMessage(error)}). The node goes on, ` +
-      `but its log grows. Keep only plain data, Maps and Sets in the state, or ${remedy}`,
+      'but its log grows. Keep only plain data, Maps and Sets in the state, or convert it in save',
   );
 }

@@ -11,15 +11,14 @@ import type { ImmutableCollection } from './immutable.js';
 import { encodePieces, PiecesDecoder } from './pieces.js';
 import { stateCodec } from './state-codec.js';
 import type { Codec } from './values.js';
-import { DecodeError } from './values.js';
+import { DecodeError, refusal } from './values.js';
 
 /** Keep pieces below 4 MiB: each is sent to other nodes in one frame. */
 export interface SnapshotStore<S> {
-  /**
-   * Begins a snapshot. Several may be written at the same time. `digest`: that of the snapshot, if
-   * it comes from another node.
-   */
-  create(digest?: string): SnapshotWriter<S>;
+  /** Begins a snapshot. Several may be written at the same time. */
+  create(): SnapshotWriter<S>;
+  /** `create` for a snapshot that comes from another node. Default: `create`. */
+  createForDigest?(digest: string): SnapshotWriter<S>;
   /**
    * Yields the pieces in order, starting with number `from`. Default 0. A store on disk throws a
    * StoreError: 'damaged' if a checksum is wrong, 'missing' if the snapshot does not exist.
@@ -60,7 +59,21 @@ export async function writeSnapshot<S>(
 /**
  * `save` and `load` for a state machine with a large state, which it never changes in place. They
  * write the state to a file of `diskStore` in pieces, while commands go on. Only `websocketNetwork`
- * can send such a file.
+ * can send such a file: give it `store.snapshots`.
+ *
+ * @example
+ * ```ts
+ * import { stateMachine, type Reducer } from 'rxraft/state-machine';
+ * import { saveAndLoad } from 'rxraft/storage';
+ * import type { DiskStore, SnapshotFile } from 'rxraft/storage/disk';
+ *
+ * type Names = readonly string[];
+ * declare const reducer: Reducer<Names, string, null>;
+ * declare const store: DiskStore<readonly string[]>;
+ *
+ * const files = saveAndLoad<Names, SnapshotFile>(store.snapshots);
+ * export const names = stateMachine({ reducer, initialState: [], ...files });
+ * ```
  */
 export function saveAndLoad<State, S>(
   store: SnapshotStore<S>,
@@ -96,9 +109,8 @@ export function inPieces<State, S>(
       const snapshot = await write(state);
       await load(snapshot);
       return snapshot;
-    } catch (cause) {
-      const text = 'encodedSnapshots takes the state itself: leave out saveAndLoad';
-      throw new TypeError(text, { cause });
+    } catch {
+      throw refusal('encodedSnapshots takes the state itself, so leave out saveAndLoad');
     }
   };
   return { save: '$joinsPieces' in store ? writeAndRead : write, load };
@@ -110,7 +122,12 @@ export function isSnapshotFile(
 ): data is { readonly digest: string; readonly pieces: number; readonly bytes: number } {
   const { digest, pieces, bytes } = Object(data) as Record<string, unknown>;
   const isDigest = typeof digest === 'string' && isFileDigest(digest);
-  return isDigest && typeof pieces === 'number' && typeof bytes === 'number';
+  return (
+    isDigest &&
+    typeof pieces === 'number' &&
+    typeof bytes === 'number' &&
+    Object.keys(data as object).length === 3
+  );
 }
 
 export function isFileDigest(digest: string): boolean {

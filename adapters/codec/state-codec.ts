@@ -1,7 +1,7 @@
 /**
  * As the codec of snapshots, `valueCodec()` takes each state that `replica()` takes. Plain values
- * keep their bytes. Other states, such as those with a Map, are a marker, a flag for a sealed state,
- * and the list of their pieces.
+ * keep their bytes. Other states, such as those with a Map, are a marker, a flag for a sealed
+ * state, and the list of their pieces.
  */
 import { joinBytes } from './containers.js';
 import { validateRestorable } from './freeze.js';

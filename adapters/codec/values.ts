@@ -99,8 +99,14 @@ export function makesNewBytes(codec: object): boolean {
   return codec === textCodec || valueCodecs.has(codec);
 }
 
+const refused = "a value can't be encoded: ";
+
 export function refusal(fault: string): TypeError {
-  return new TypeError(`a value can't be encoded: ${fault}`);
+  return new TypeError(refused + fault);
+}
+
+export function isRefusal(error: unknown): boolean {
+  return error instanceof TypeError && error.message.startsWith(refused);
 }
 
 /**

@@ -85,7 +85,7 @@ export function memoryNetwork<C = unknown, S = unknown>(
     packet$.pipe(
       link(from, to),
       map((packet) =>
-        packet.input.type === 'received' ? cloneMessage(packet) : structuredClone(packet),
+        packet.input.type === 'received' ? cloneMessage(packet) : cloneSnapshot(packet),
       ),
       tap((packet) => inboxes.get(packet.to)?.next(packet.input)),
       ignoreElements(),
@@ -111,8 +111,7 @@ export function memoryNetwork<C = unknown, S = unknown>(
         )
         .subscribe({ error: fail });
       dropAfterDiagram(messages);
-      const sent$ = transfers(install$, ({ to, term, snapshot: own }) => {
-        const snapshot = { ...own, data: sealedIfOffered(own.data) };
+      const sent$ = transfers(install$, ({ to, term, snapshot }) => {
         const input = { type: 'snapshotReceived', from: id, term, snapshot } as const;
         return carry(of(packetOf<C, S>(id, to, input)), id, to);
       });
@@ -139,6 +138,13 @@ function cloneMessage<T>(value: T): T {
   const copy: T = { ...value };
   for (const key in copy) copy[key] = cloneMessage(copy[key]);
   return copy;
+}
+
+function cloneSnapshot<C, S>(packet: Packet<C, S>): Packet<C, S> {
+  const { input } = packet;
+  if (input.type !== 'snapshotReceived') return structuredClone(packet);
+  const snapshot = { ...input.snapshot, data: sealedIfOffered(input.snapshot.data) };
+  return structuredClone({ ...packet, input: { ...input, snapshot } });
 }
 
 function packetOf<C, S>(from: NodeId, to: NodeId, input: Packet<C, S>['input']): Packet<C, S> {

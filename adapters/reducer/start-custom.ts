@@ -44,7 +44,7 @@ export function startCustomReplica<State, Command, Result>(
   return Object.assign(replicaOn(started, machine), { requests: started.requests });
 }
 
-/** Closes a store that has the data of a `stateMachine` or a `replica()`, and throws a ConfigError. */
+/** Closes a store with the data of a `stateMachine` or a `replica()`, and throws a ConfigError. */
 function readable(store: Store<Uint8Array, Uint8Array>): typeof store {
   const { recovered } = store;
   const data = [recovered.snapshot?.data, recovered.entries?.commands?.find(Boolean)];

@@ -1,23 +1,14 @@
 /** What a node adds to the network of the user. */
 import type { MonoTypeOperatorFunction, SchedulerLike } from 'rxjs';
-import {
-  BehaviorSubject,
-  defer,
-  EMPTY,
-  filter,
-  NEVER,
-  Observable,
-  Subscription,
-  switchMap,
-} from 'rxjs';
+import { BehaviorSubject, defer, EMPTY, filter, NEVER, Subscription, switchMap } from 'rxjs';
 import { positionedEntries } from '../../lib/entries.js';
 import type { NetworkInput } from '../../lib/input.js';
 import { hasInputShape } from '../../lib/shapes.js';
 import { checkedOperator } from '../../lib/loop.js';
 import type { ChannelNetwork } from '../network/channel/channel-network.js';
-import { findStreams } from '../network/channel/find-streams.js';
 import type { OnAnswer } from '../rpc/forwarding.js';
 import { connectToPeer, servePeer } from '../rpc/peer-connection.js';
+import type { Extensions } from './extensions.js';
 import type { Devices, NodeOptions } from './options.js';
 import type { Connect } from './peers.js';
 import { noConnection } from './peers.js';
@@ -29,6 +20,7 @@ type Bytes = Uint8Array;
 interface CustomNetworkOptions extends Pick<NodeOptions, 'id' | 'connect' | 'timeoutMs'> {
   readonly network: ChannelNetwork<Bytes, Bytes>;
   readonly startRules?: unknown;
+  readonly extensions?: Extensions;
 }
 
 export interface CustomNetwork extends Pick<Devices, 'network'>, Pick<NodeOptions, 'connect'> {
@@ -57,18 +49,15 @@ export function customNetwork(
       `${id} drops messages that were changed on their way, as JSON changes bytes: ` +
         'use channelNetwork, or encode them with messageCodec',
     );
-  const run: Devices['network'] = (action$) =>
-    new Observable((subscriber) => {
-      const found = findStreams(() => action$.pipe(network).subscribe(subscriber));
-      if (isForwarding && named === undefined) streams$.next(found);
-    });
+  const needsStreams = isForwarding && Boolean(options.startRules);
+  const find = isForwarding && named === undefined ? options.extensions?.findStreams : undefined;
+  const run = find?.(network, (streams) => streams$.next(streams), needsStreams) ?? network;
   const untilStart = new Subscription();
   // The start rules ask other nodes before the core runs. Its messages are lost until then.
   const runUntilStart = (): void => {
     const error = (cause: unknown): void => warn(`${id} can't start: ${String(cause)}`);
     untilStart.add(NEVER.pipe(run).subscribe({ error }));
   };
-  const needsStreams = isForwarding && Boolean(options.startRules);
   // Behind other operators, only a subscription shows whether the network has streams.
   if (needsStreams && named === undefined) runUntilStart();
   const connect: Connect = (to) =>

@@ -15,6 +15,7 @@ import type { Snapshot } from '../../lib/snapshot.js';
 import { ContextScheduler } from '../clock/start-context.js';
 import { currentScheduler } from '../clock/turn-scheduler.js';
 import { isPromise } from '../codec/realms.js';
+import { isRefusal } from '../codec/values.js';
 import {
   CommandFailed,
   OutcomeUnknown,
@@ -354,10 +355,10 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
       this.lastSnapshotBytes = this.settings.sizeOfSnapshot(data);
       this.subscriber?.next({ type: 'snapshotTaken', index, data });
     };
-    const onFailed = (error: unknown): void => {
+    const onFailed = (error: unknown, isUnsavable = isRefusal(error)): void => {
       // All nodes reach this state, and reach it again at each start.
-      if (!isUnsavable(error)) return this.subscriber?.error(error);
-      warnOfUnsavedState(error, 'give stateMachine a save and a load for it');
+      if (!isUnsavable) return this.subscriber?.error(error);
+      warnOfUnsavedState(error);
       onSaved(undefined);
     };
     this.isSaving = true;
@@ -366,15 +367,15 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
     try {
       saved = this.settings.save(this.state);
     } catch (error) {
-      return onFailed(error);
+      return onFailed(error, isOfEncoder(error));
     }
     if (!isPromise(saved)) return onSaved(saved);
     saved.then(onSaved, onFailed);
   }
 }
 
-/** The errors of codecs, `JSON.stringify` and `structuredClone`, as opposed to those of I/O. */
-function isUnsavable(error: unknown): boolean {
+/** As `JSON.stringify` and `structuredClone` throw. A rejection may come from `fetch`. */
+function isOfEncoder(error: unknown): boolean {
   const { name } = Object(error) as Partial<Error>;
   return name === 'TypeError' || name === 'RangeError' || name === 'DataCloneError';
 }

@@ -1,9 +1,9 @@
 import { isRecord } from '../codec/realms.js';
 
 /**
- * Copies the plain objects, arrays, Maps, Sets, dates and bytes of a state, so that a reducer that
- * works in place can't change a snapshot. Other objects stay as they are: `structuredClone` would
- * strip their classes. So does a frozen object if nothing in it can change.
+ * Copies the plain objects, arrays, Maps, Sets, dates and typed arrays of a state, so that a
+ * reducer that works in place can't change a snapshot. A frozen object without such parts stays as
+ * it is. So do instances of other classes, which `structuredClone` would strip.
  */
 export function copyState<T>(state: T): T {
   const copies = new Map<object, unknown>();
@@ -45,11 +45,12 @@ export function copyState<T>(state: T): T {
   }
 }
 
-/** A Map or Set without its items, a copy of a date or of bytes, or else the value itself. */
+/** A Map or Set without its items, a copy of a date or typed array, or else the value itself. */
 function emptyCopy(value: object, prototype: object | null): object {
   if (prototype === Map.prototype) return new Map();
   if (prototype === Set.prototype) return new Set();
   if (prototype === Date.prototype) return new Date(value as Date);
   // A Buffer stays a Buffer, but its own `slice` does not copy.
-  return value instanceof Uint8Array ? Uint8Array.prototype.slice.call(value) : value;
+  const isTyped = ArrayBuffer.isView(value) && 'length' in value;
+  return isTyped ? Uint8Array.prototype.slice.call(value) : value;
 }

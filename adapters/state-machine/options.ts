@@ -4,6 +4,7 @@ import { ConfigError } from '../../lib/config.js';
 import type { LogEntries } from '../../lib/entries.js';
 import type { LogIndex, LogPosition } from '../../lib/position.js';
 import { validateValue, sizeOfValue } from '../codec/values.js';
+import { copyCommand } from './copy-command.js';
 import { isBareState } from './outcome.js';
 
 /**
@@ -102,7 +103,8 @@ export interface StateMachineOptions<
   /**
    * `dispatch` copies the plain data of a command, so that the caller may change it afterwards. A
    * command with other objects, such as class instances, ends its batch and is packed at once:
-   * `pack` must not keep those objects. Set false if commands never change. Default true.
+   * `pack` must not keep those objects. Without `unpack`, the reducer gets a copy, too. Set false
+   * if commands never change. Default true.
    */
   readonly copyCommands?: boolean;
   /**
@@ -110,11 +112,11 @@ export interface StateMachineOptions<
    * not change the data. Commands are applied while `save` works; they wait while `load` does.
    *
    * If `save` gives undefined, no snapshot is taken and the log is kept. The same holds, with a
-   * warning, if it fails as encoders do: with a TypeError, a RangeError or a DataCloneError. Any
-   * other failure of `save` or `load` ends the node.
+   * warning, if a codec of rxraft refuses the state, or if `save` throws as other encoders do: at
+   * once, and with a TypeError, a RangeError or a DataCloneError. Any other failure ends the node.
    *
-   * Default: a copy of the state, and a warning if the reducer is seen to change the state in place.
-   * If it never does, `(state) => state` for both saves the copy.
+   * Default: the state itself, for reducers that never change it in place. If a sample of the state
+   * shows such a change, the state machine warns, and copies the state from then on.
    */
   readonly save?: (state: State) => Data | undefined | Promise<Data | undefined>;
   readonly load?: (data: Data) => State | Promise<State>;
@@ -222,13 +224,16 @@ export function stateMachineSettings<State, Command, Result, Batch, Data>(
   if (trailerBytes > 0 && limits.maxBatchCommands > commandsPerEntry - 1) {
     limits.maxBatchCommands = commandsPerEntry - 1;
   }
+  // A reducer may keep a command in its state, and change it later. The log must not see that.
+  const commandsOf = (batch: readonly Command[]): readonly Command[] =>
+    options.copyCommands === false ? batch : [...batch].map(copyOf);
   return {
     reducer: options.reducer,
     initialState: options.initialState,
     // The casts match the defaults of the type parameters: Batch is the list of commands, and Data
     // is the state.
     pack: options.pack ?? ((commands) => plain(commands) as Batch),
-    unpack: options.unpack ?? ((batch) => batch as unknown as readonly Command[]),
+    unpack: options.unpack ?? ((batch) => commandsOf(batch as readonly Command[])),
     trailerBytes,
     copyCommands: options.copyCommands ?? true,
     save: options.save ?? ((state) => state as unknown as Data),
@@ -243,6 +248,10 @@ export function stateMachineSettings<State, Command, Result, Batch, Data>(
     limits,
     scheduler: options.scheduler ?? null,
   };
+}
+
+function copyOf<Command>(command: Command): Command {
+  return typeof command === 'object' ? copyCommand(command).copy : command;
 }
 
 /** 16 levels less than `valueCodec` allows, so that the state can contain the commands. */

@@ -6,38 +6,70 @@ import { isRecord } from '../codec/realms.js';
 import { isSealed, offerSeal } from '../codec/sealed-state.js';
 import { inPieces, isSnapshotFile, storeOfSaveAndLoad } from '../codec/snapshot-store.js';
 import { seal, unseal } from '../codec/state-codec.js';
+import { stateMachineOf } from './assemble.js';
 import { copyState } from './copy-state.js';
-import { warningOfMutation } from './mutation-warning.js';
+import { MutationWatch } from './mutation-watch.js';
 import type { StateMachineOptions, StateMachineSettings } from './options.js';
+import type { StateMachine } from './state-machine.js';
 
-export function snapshotSettings<State, Command, Result, Batch, Data>(
-  options: StateMachineOptions<State, Command, Result, Batch, Data>,
-): Pick<StateMachineSettings<State, Command, Result, Batch, Data>, 'reducer' | 'save' | 'load'> {
-  const { reducer, initialState, save, load } = options;
-  const store = storeOfSaveAndLoad<Data>(save, load);
-  if (save && load && !store) return { reducer, save, load };
+const changedInPlace =
+  'rxraft: the reducer seems to change its state in place. A node that starts from a snapshot, ' +
+  'or from the same initialState object, may then get another state. Return a changed copy';
+
+/**
+ * Makes a state machine with the default `save` and `load`, or with those of `saveAndLoad`. A copy
+ * takes time, and a constant in it is no longer the same object. So it copies the state only after
+ * it has seen a change in place.
+ */
+export function withSnapshotData<State, Command, Result, Batch, Data>(
+  options: Pick<StateMachineOptions<State, Command, Result, Batch, Data>, 'save' | 'load'>,
+  settings: StateMachineSettings<State, Command, Result, Batch, Data>,
+): StateMachine<State, Command, Result, Batch, Data> {
+  const store = storeOfSaveAndLoad<Data>(options.save, options.load);
+  if (options.save && !store) return stateMachineOf(settings);
+  const { initialState } = settings;
   const immutable = (): ImmutableCollection | null => immutableIn(initialState);
-  const checked = warningOfMutation(reducer);
-  if (store) return { reducer: checked, ...inPieces<State, Data>(store, immutable) };
-  // The casts match the default of the type parameter: Data is the state.
-  return {
-    reducer: checked,
-    save: (state) => dataOf(state, immutable()) as Data,
-    load: (data) => stateOf(data, initialState, immutable()) as State,
+  const watch = new MutationWatch();
+  /** The newest snapshot has objects of the state itself. */
+  let isShared = false;
+  let hasWarned = false;
+  const detached = (state: State): State => {
+    watch.renew(state);
+    isShared = !watch.hasNoticed;
+    return isShared ? state : copyState(state);
   };
+  const pieces = store && inPieces<State, Data>(store, immutable);
+  // The casts match the default of the type parameter: Data is the state.
+  const save: typeof settings.save = (live) => {
+    const state = detached(live);
+    return pieces ? pieces.save(state) : (sealable(state, immutable()) as Data);
+  };
+  const load: typeof settings.load = (data) => {
+    // A folder may still have the state itself, from the time before `saveAndLoad`.
+    const isState = store?.createForDigest !== undefined && !isSnapshotFile(data);
+    if (pieces && !isState) return pieces.load(data);
+    return detached(stateOf(data, initialState, immutable()) as State);
+  };
+  const machine = stateMachineOf({ ...settings, save, load });
+  machine.state$.subscribe((state) => {
+    if (hasWarned) return;
+    watch.onState(state);
+    hasWarned = watch.hasNoticed;
+    if (hasWarned) console.warn(changedInPlace);
+    // The change may have reached that snapshot.
+    if (hasWarned && isShared) machine.takeSnapshot();
+  });
+  return machine;
 }
 
-function dataOf(state: unknown, immutable: ImmutableCollection | null): unknown {
-  const data = copyState(state);
-  if (immutable !== null && typeof data === 'object' && data !== null) {
-    offerSeal(data, () => seal(data, immutable));
-  }
+function sealable(data: unknown, immutable: ImmutableCollection | null): unknown {
+  if (immutable !== null && isObject(data)) offerSeal(data, () => seal(data, immutable));
   return data;
 }
 
 function stateOf(data: unknown, initial: unknown, immutable: ImmutableCollection | null): unknown {
   if (isSealed(data)) return unseal(data, immutable);
-  if (isSnapshotFile(data)) {
+  if (isSnapshotFile(data) && !('digest' in Object(initial))) {
     const hint = 'the snapshot is a file: keep the save and load that wrote it, as of saveAndLoad';
     throw new ConfigError('load', hint);
   }
@@ -48,8 +80,7 @@ function stateOf(data: unknown, initial: unknown, immutable: ImmutableCollection
         'get other results. Give stateMachine save and load that convert it to plain data',
     );
   }
-  // The core keeps the data, and may send it later.
-  return copyState(data);
+  return data;
 }
 
 function immutableIn(initialState: unknown): ImmutableCollection | null {

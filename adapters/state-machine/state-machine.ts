@@ -7,11 +7,10 @@ import type { StateMachineAction } from '../../lib/action.js';
 import type { ClusterConfig } from '../../lib/cluster-config.js';
 import type { StateMachineInput } from '../../lib/input.js';
 import type { LogIndex, LogPosition, NodeId } from '../../lib/position.js';
-import { stateMachineOf } from './assemble.js';
 import type { Returning, StateMachineOptions } from './options.js';
 import { stateMachineSettings } from './options.js';
 import type { Requests } from './requests.js';
-import { snapshotSettings } from './snapshot-data.js';
+import { withSnapshotData } from './snapshot-data.js';
 
 export { ConfigError } from '../../lib/config.js';
 export {
@@ -186,5 +185,5 @@ export function stateMachine<
   const settings = stateMachineSettings<State, Command, Result | Returned['result'], Batch, Data>(
     options,
   );
-  return stateMachineOf({ ...settings, ...snapshotSettings(options) });
+  return withSnapshotData(options, settings);
 }

@@ -41,6 +41,7 @@ import {
   snapshotKey,
 } from './records.js';
 import type { ReplayMarks } from './replay-marks.js';
+import { copyOfBytes } from './snapshot-encoding.js';
 import type { Store } from './store.js';
 import { StoreError } from './store.js';
 
@@ -156,8 +157,7 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
       recovered: { ...recovered, generation, ...(commitIndex > 0 && { commitIndex }) },
       where,
       snapshots: {
-        // A codec may use its buffer again.
-        encode: (data) => new Uint8Array(states.encode(data)),
+        encode: (data) => copyOfBytes(states.encode(data)),
         isInLog: (position) => writer.has(position),
       },
       write,

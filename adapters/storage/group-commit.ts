@@ -125,7 +125,7 @@ export function storeOf<C, S, Stored>(options: {
 }): Store<C, S> {
   const { where, recovered, noteCommitted, erase } = options;
   let checkStart = requireStartFrom(recovered, where);
-  const encoder = new SnapshotEncoder(options.snapshots, where);
+  const encoder = new SnapshotEncoder(options.snapshots);
   let isKeptOpen = false;
   let isWrittenByHand: boolean | undefined;
   let releaseTimer: ReturnType<typeof setTimeout> | undefined;

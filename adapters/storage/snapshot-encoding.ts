@@ -1,6 +1,6 @@
 /**
- * Encodes the snapshots of a store. A state that can't be encoded must not fail the write: all nodes
- * reach that state, and reach it again at each start. The log has the same data, so it stays.
+ * Encodes the snapshots of a store. A state that can't be encoded must not fail the write: all
+ * nodes reach that state, and reach it again at each start. The log has the same data, so it stays.
  */
 import type { StorageAction } from '../../lib/action.js';
 import type { StorageInput } from '../../lib/input.js';
@@ -16,10 +16,7 @@ export interface SnapshotEncoding<S, Stored> {
 export class SnapshotEncoder<S, Stored> {
   private skipped: LogIndex | null = null;
 
-  constructor(
-    private readonly encoding: SnapshotEncoding<S, Stored>,
-    private readonly where: string,
-  ) {}
+  constructor(private readonly encoding: SnapshotEncoding<S, Stored>) {}
 
   /** Throws for a snapshot that can't be encoded, unless the log has all that it covers. */
   encode<C>(actions: readonly StorageAction<C, S>[]): StorageAction<C, Stored>[] {
@@ -32,7 +29,7 @@ export class SnapshotEncoder<S, Stored> {
       } catch (error) {
         if (!this.encoding.isInLog(snapshot.position)) throw error;
         this.skipped ??= snapshot.position.index;
-        warnOfUnsavedState(error, `give ${this.where} a codec for it, as the option snapshots`);
+        warnOfUnsavedState(error);
         return { ...action, snapshot: null };
       }
     });
@@ -42,4 +39,13 @@ export class SnapshotEncoder<S, Stored> {
   report(persisted: StorageInput): StorageInput {
     return this.skipped === null ? persisted : { ...persisted, skippedSnapshot: this.skipped };
   }
+}
+
+/** A codec may use its buffer again. Throws for a text, which would become an empty snapshot. */
+export function copyOfBytes(encoded: unknown): Uint8Array {
+  if (ArrayBuffer.isView(encoded)) {
+    return new Uint8Array(encoded.buffer, encoded.byteOffset, encoded.byteLength).slice();
+  }
+  if (encoded instanceof ArrayBuffer) return new Uint8Array(encoded.slice(0));
+  throw new TypeError('encode of the codec snapshots must return a Uint8Array');
 }

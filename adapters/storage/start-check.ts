@@ -54,7 +54,7 @@ export function requireStartFrom<C, S>(
  * of its cluster again, and never drops the entries behind a snapshot whose position it has (§7).
  */
 function startsOver(log: LogEntries, { snapshot, entries }: StorageAction): boolean {
-  if (!entries || entries.prevPosition.index >= lastIndex(log)) return false;
+  if (!entries || lastIndex(entries) >= lastIndex(log)) return false;
   if (snapshot) return entries.length === 0 && contains(log, snapshot.position);
   return entries.configs[0]?.index === 1 && termAt(entries, 1) === 0;
 }

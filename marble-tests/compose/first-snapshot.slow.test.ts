@@ -85,7 +85,7 @@ describe.each([inMemory, onDisk, inPages, inFiles])('%s on %s', (...wiring) => {
     expect(trio.states()).toEqual([first, first, first]);
     expect(first?.log).toEqual(first?.log.toSorted((a, b) => a - b));
     expect(trio.installed).toContain('c');
-    expect(warnings).toContainEqual(expect.stringContaining('changes its state in place'));
+    expect(warnings).toContainEqual(expect.stringContaining('change its state in place'));
   });
 });
 
@@ -142,4 +142,26 @@ it('files on a network that sends only their names end the late node with the re
   await trio.stop('a', 'b');
   await trio.start('a', 'b', 'c');
   await expect.poll(() => String(trio.errors[0])).toContain('give diskStore the option snapshots');
+});
+
+it('a cluster changes from the codec to saveAndLoad on its folders', async () => {
+  let hasFiles = false;
+  const trio = new Trio(
+    'loop',
+    () => stores.diskStore(),
+    await networks.websocketNetwork(),
+    ({ snapshots }) => ({
+      ...pure(new Set<number>(), (seen, command) => new Set([...seen, command]))(),
+      ...(hasFiles && saveAndLoad<Set<number>, never>(snapshots!)),
+    }),
+  );
+  for (const commands of [range(0, 7), range(7, 14)]) {
+    await trio.start('a', 'b');
+    await trio.dispatch(commands);
+    await trio.stop('a', 'b');
+    hasFiles = true;
+  }
+  await trio.start('a', 'b', 'c');
+  await expect.poll(() => trio.states()).toEqual([new Set(all), new Set(all), new Set(all)]);
+  expect(trio.installed).toContain('c');
 });

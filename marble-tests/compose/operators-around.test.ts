@@ -2,6 +2,7 @@
 import type { MonoTypeOperatorFunction, OperatorFunction } from 'rxjs';
 import {
   defer,
+  filter,
   from,
   identity,
   lastValueFrom,
@@ -135,42 +136,62 @@ describe.each(Object.entries(arounds))('with %s around it', (_, around) => {
       },
     );
   });
+});
 
-  it.each([{}, { startRules: true }])(
-    'a channelNetwork forwards the commands of a follower with %o',
-    async (options) => {
-      const relay = new VirtualRelay();
-      const { time: scheduler, settle } = relay;
-      const nodes = initialVoters.map((id) => {
-        const channels = subjectChannel(relay.subject(id), { scheduler });
-        const network = channelNetwork({
-          cluster: 'c',
-          id,
-          channels,
-          scheduler,
-          commands: byteCodec,
-          snapshots: byteCodec,
-        });
-        const store = memoryStore<Uint8Array, Uint8Array>();
-        const node = customReplica({
-          ...counter,
-          ...options,
-          id,
-          initialVoters,
-          scheduler,
-          store,
-          clock: clock({ scheduler }),
-          network: around(network),
-          timeoutMs: 60_000,
-        });
-        onTestFinished(() => settle(node.stop()));
-        return node;
+describe('a follower of customReplica on a channelNetwork', () => {
+  async function follower(around: Around, options = {}) {
+    const relay = new VirtualRelay();
+    const { time: scheduler, settle } = relay;
+    const codecs = { commands: byteCodec, snapshots: byteCodec };
+    const nodes = initialVoters.map((id) => {
+      const channels = subjectChannel(relay.subject(id), { scheduler });
+      const network = channelNetwork({ cluster: 'c', id, channels, scheduler, ...codecs });
+      const node = customReplica({
+        ...counter,
+        ...options,
+        id,
+        initialVoters,
+        scheduler,
+        store: memoryStore(),
+        clock: clock({ scheduler }),
+        network: id === 'b' ? around(network) : network,
+        priority: id === 'a' ? 1 : 'never',
       });
-      const sums = [];
-      for (const node of nodes) sums.push(await settle(node.dispatch(1)));
-      expect(sums).toEqual([1, 2, 3]);
+      onTestFinished(() => settle(node.stop()));
+      return node;
+    });
+    await relay.pass(5000);
+    return {
+      relay,
+      leader: nodes[0]!,
+      add: () => settle(nodes[1]!.dispatch(1).catch(({ name }: Error) => name)),
+    };
+  }
+
+  it.each([
+    ['nothing', 1, {}],
+    ['a tap', 1, {}],
+    ['a defer', 1, {}],
+    ['a tap', 1, { startRules: true }],
+    ['a copying map', 1, { startRules: true }],
+    // It could be there to encrypt the commands.
+    ['a copying map', 'NotLeader', {}],
+  ] as const)(
+    'with %s around it gets %s for a command, with %o',
+    async (name, outcome, options) => {
+      const { add } = await follower(arounds[name], options);
+      expect(await add()).toBe(outcome);
     },
   );
+
+  it('does not forward around a filter that has cut it off', async () => {
+    let isCut = false;
+    const { relay, leader, add } = await follower(between(() => filter(() => !isCut)));
+    expect(await add()).toBe(1);
+    isCut = true;
+    await relay.pass(200);
+    expect([await add(), leader.state]).toEqual(['NotLeader', 1]);
+  });
 });
 
 it('startRules on a network without streams is refused at once, and leaves the network', () => {
@@ -199,6 +220,14 @@ it('a store refuses a copied write that lowers its term', async () => {
   await vote(2);
   await expect(vote(1)).rejects.toMatchObject({ reason: 'foreign' });
   await expect(vote(2)).resolves.toEqual({ type: 'persisted', sequence: 1 });
+});
+
+it('a store takes a copied log again that is as long as its own, as from a tool', async () => {
+  const open = stores.memoryStore();
+  const hardState = { currentTerm: 1, votedFor: null };
+  const write = { type: 'persist', sequence: 1, hardState, entries: log, snapshot: null } as never;
+  for (let run = 0; run < 2; run += 1) await lastValueFrom(of(write).pipe((await open()).storage));
+  expect((await contentOf(open)).entries).toEqual(log);
 });
 
 it('a store notes no commit of a node that has its `recovered`, but another storage', async () => {

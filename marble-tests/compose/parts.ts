@@ -1,4 +1,4 @@
-/** Each store and each network, with one interface: ours, and those that the guide has its reader write. */
+/** Each store and each network: ours, and those that the guide has its reader write. */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';

@@ -3,19 +3,19 @@ import { createServer } from 'node:http';
 import { betterAuth } from 'better-auth';
 import { createElement } from 'react';
 import { renderToString } from 'react-dom/server';
-import { defer, firstValueFrom, NEVER, noop, of, tap } from 'rxjs';
+import { defer, firstValueFrom, NEVER, noop, of, pipe, tap } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { layoutOf } from '../../adapters/app/data/layout.js';
 import type { TableWriter } from '../../adapters/app/index.js';
 import { publicError } from '../../adapters/app/wire/errors.js';
 import { stateCodec } from '../../adapters/codec/state-codec.js';
-import { findStreams } from '../../adapters/network/channel/find-streams.js';
 import { linkOf } from '../../adapters/network/channel/link.js';
 import type { PeerChannel } from '../../adapters/network/channel/options.js';
 import { sourceOf } from '../../adapters/reducer/checks/purity.js';
 import { withFormat } from '../../adapters/reducer/state/active-format.js';
 import { purposeIn } from '../../adapters/replica/requests/purpose.js';
+import { findStreams } from '../../adapters/replica/wrapped-network.js';
 import { AppCluster } from '../../adapters/testing/app-cluster.js';
 import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';
 import { ann, openPage, startLogins } from '../app/logins.js';
@@ -231,7 +231,7 @@ describe.each([
   });
 
   it('channelNetwork shows its streams behind a tap', () => {
-    const codec = copy.valueCodec();
+    const codec = copy.valueCodec<Uint8Array>();
     const network = copy.channelNetwork({
       cluster: 'c',
       id: 'a',
@@ -239,8 +239,11 @@ describe.each([
       commands: codec,
       snapshots: codec,
     });
-    const found = findStreams(() => NEVER.pipe(tap(noop), network).subscribe().unsubscribe());
-    expect(found).toBe(network.streams);
+    const onStreams = vi.fn();
+    NEVER.pipe(findStreams(pipe(tap(noop), network), onStreams, false))
+      .subscribe()
+      .unsubscribe();
+    expect(onStreams.mock.calls[0]?.[0]).toBe(network.streams);
   });
 
   it('a path of a server is taken for this copy, too', () => {

@@ -68,6 +68,22 @@ it('the main export of each import path has an example that uses it', () => {
   expect(lacking).toEqual([]);
 });
 
+it('the editor shows the whole comment of `loop`', () => {
+  const path = join(root, exports['.']?.types ?? '');
+  const program = ts.createProgram([path], {
+    module: ts.ModuleKind.NodeNext,
+    types: [],
+    noLib: true,
+  });
+  const checker = program.getTypeChecker();
+  const module = checker.getSymbolAtLocation(program.getSourceFile(path)!)!;
+  const loop = checker.getAliasedSymbol(checker.tryGetMemberInModuleExports('loop', module)!);
+  expect(ts.displayPartsToString(loop.getDocumentationComment(checker))).toContain(
+    'onUnhandledError',
+  );
+  expect(loop.getJsDocTags(checker).map(({ name }) => name)).toContain('example');
+});
+
 it('each example compiles as a file of its own', () => {
   const sources = ['lib', 'adapters']
     .flatMap((folder) =>

@@ -34,7 +34,8 @@ const driver = `
   const add$ = new Subject();
   let [role, sum, sent, target, heap, jump] = ['follower', 0, 0, 0, 0, 0];
   const fill = () => {
-    for (sent = Math.max(sent, sum); role === 'leader' && sent < Math.min(target, sum + 64); sent += 1) add$.next(1);
+    const end = role === 'leader' ? Math.min(target, sum + 64) : 0;
+    for (sent = Math.max(sent, sum); sent < end; sent += 1) add$.next(1);
   };
   counter(process.argv[2], add$, { ...store, network, clock }).subscribe((value) => {
     if (typeof value === 'number') [jump, sum] = [Math.max(jump, value - sum), value];

@@ -145,7 +145,12 @@ describe('a follower', () => {
   it('rejects with NotLeader if the leader takes no requests', async () => {
     const relay = new VirtualRelay();
     const { start, settle } = clusterOn(relay);
-    const a = start('a', (network) => (action$) => network(action$));
+    const a = start('a', (network) =>
+      pipe(
+        network,
+        map((input) => ({ ...input })),
+      ),
+    );
     const b = start('b');
     await relay.pass(4000);
     await expect(settle(b.dispatch('x'))).rejects.toMatchObject({ leaderId: 'a' });

@@ -1,5 +1,5 @@
 /** The data of a snapshot: what `save` and `load` do by default, and when they fail. */
-import { Subject } from 'rxjs';
+import { of, Subject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { byteCodec, valueCodec } from '../../adapters/codec/values.js';
 import { copyState } from '../../adapters/state-machine/copy-state.js';
@@ -50,6 +50,18 @@ const copying = (state: Sums, by: number) => ({
   result: null,
 });
 
+const unchanged = (state: Sums) => ({ state, result: null });
+
+it('the snapshot of a reducer that copies is the state itself, so its constants stay the same', () => {
+  const { machine, apply, restore, snapshots } = run({ reducer: copying, initialState: sums(0) });
+  apply(1);
+  machine.takeSnapshot();
+  expect(snapshots[0]).toBe(machine.state);
+  const received = sums(10);
+  restore(received);
+  expect(machine.state).toBe(received);
+});
+
 describe('a reducer that works in place', () => {
   it('changes neither a snapshot that was taken, nor one that was restored', () => {
     const { machine, apply, restore, snapshots } = run({ reducer: inPlace, initialState: sums(0) });
@@ -60,6 +72,47 @@ describe('a reducer that works in place', () => {
     restore(received);
     apply(4);
     expect([snapshots, received, machine.state]).toEqual([[sums(1)], sums(10), sums(14)]);
+  });
+
+  it('is reported if it does so only once, and its snapshot is taken again', () => {
+    const reducer = (state: Sums, by: number) =>
+      (by === 0.5 ? inPlace : by === 0 ? unchanged : copying)(state, by);
+    const { machine, apply, snapshots } = run({ reducer, initialState: sums(0) });
+    for (let count = 0; count < 70; count += 1) apply(1);
+    machine.takeSnapshot();
+    for (const by of [0, 0, 0.5, 0.5]) apply(by);
+    expect([warnings.length, snapshots.at(-1), machine.state]).toEqual([1, sums(70.5), sums(71)]);
+  });
+
+  it.each([
+    [
+      'the last of 3,000 rows',
+      Array.from({ length: 3000 }, () => ({ n: 0 })),
+      (rows: { n: number }[]) => (rows.at(-1)!.n += 1),
+    ],
+    ['a typed array', new Float64Array(3), (numbers: Float64Array) => numbers.fill(1)],
+    ['an instance', new Error('e'), (error: Error) => Object.assign(error, { code: 1 })],
+  ])('is reported if it changes %s', (_, part, change) => {
+    const reducer = (state: { part: unknown }) => (
+      change(state.part as never),
+      { state, result: null }
+    );
+    run({ reducer, initialState: { part } }).apply(1);
+    expect(warnings).toHaveLength(1);
+  });
+
+  it('does not change the log through a command that it has kept', () => {
+    type Post = { likes: number };
+    const machine = stateMachine({
+      reducer: (_: Post, post: Post) => ((post.likes += 1), { state: post, result: null }),
+      initialState: { likes: 0 },
+    });
+    const command = [{ likes: 0 }];
+    const entries = entriesOf(machine.appliedPosition, [{ type: 'command', command }]);
+    of({ type: 'apply', entries } as const)
+      .pipe(machine.adapter)
+      .subscribe();
+    expect([machine.state, command]).toEqual([{ likes: 1 }, [{ likes: 0 }]]);
   });
 
   it.each([
@@ -124,8 +177,10 @@ describe('if save fails', () => {
     expect([machine.state, snapshots, errors]).toEqual([sums(2), [], []]);
   });
 
-  it('as a disk does, the node ends', async () => {
-    const error = new StoreError('failed', 'data', 'no space left');
+  it.each([
+    ['a disk', new StoreError('failed', 'data', 'no space left')],
+    ['fetch', new TypeError('fetch failed')],
+  ])('as %s does, the node ends', async (_, error) => {
     const { apply, errors } = fails(() => Promise.reject(error));
     apply(1);
     await expect.poll(() => errors).toEqual([error]);
@@ -148,4 +203,14 @@ it('the default load refuses the name of a file instead of taking it for the sta
   });
   restore({ digest: 'a'.repeat(64), pieces: 1, bytes: 3 });
   expect(errors).toMatchObject([{ name: 'ConfigError', field: 'load' }]);
+});
+
+it('the default load takes a state that only looks like the name of a file', () => {
+  const upload = { digest: 'a'.repeat(64), pieces: 1, bytes: 3 };
+  const { machine, restore } = run({
+    reducer: (state) => ({ state, result: null }),
+    initialState: { digest: '', pieces: 0, bytes: 0 },
+  });
+  restore(upload);
+  expect(machine.state).toBe(upload);
 });

@@ -285,6 +285,12 @@ describe('a violation', () => {
     expect((await firstViolation({ core })).rule).toMatch(/^n\d died: Error: no!/);
   });
 
+  it("is found: a state that can't be saved", async () => {
+    const reducer = () => ({ state: Symbol('state') as unknown, result: null });
+    const application = { reducer, initialState: null, command: () => 1 };
+    expect((await firstViolation(application)).rule).toMatch(/^n\d died: TypeError: a value can't/);
+  });
+
   it('is found: a cluster that elects no leader', async () => {
     const core: Core = (config, turn) => (input$) =>
       input$.pipe(

@@ -6,20 +6,19 @@
  * frame must come from that peer.
  */
 import type { OperatorFunction } from 'rxjs';
-import { Observable, from, map } from 'rxjs';
+import { Observable, defer, from, map } from 'rxjs';
 import type { NetworkAction } from '../../../lib/action.js';
 import type { NetworkInput } from '../../../lib/input.js';
 import type { NodeId } from '../../../lib/position.js';
 import { messageCodec } from '../../codec/messages.js';
 import { networkOperator } from '../network.js';
-import { announceStreams } from './find-streams.js';
 import { listen } from './incoming.js';
 import type { Channel, ChannelNetworkOptions, PeerChannel } from './options.js';
 import { channelSettingsOf } from './options.js';
 import { PacedSender } from './pacing.js';
 import { transferSnapshot } from './snapshot.js';
 import type { PeerStreams } from './streams.js';
-import { ChannelStreams } from './streams.js';
+import { ChannelStreams, networkWatcher } from './streams.js';
 
 export { EntryTooLarge } from '../../codec/messages.js';
 export { initialVotersOf } from '../network.js';
@@ -35,8 +34,8 @@ export interface ChannelNetwork<C, S> extends OperatorFunction<
   NetworkInput<C, S>
 > {
   /**
-   * A `customReplica` forwards requests on these, also if other operators surround the network.
-   * Those operators do not see the requests.
+   * A `customReplica` forwards requests on these, also behind operators such as `tap`, which do not
+   * see the requests. It stops when an operator drops, delays or replaces a message.
    */
   readonly streams?: PeerStreams;
 }
@@ -75,7 +74,6 @@ export function channelNetwork<C, S>(options: ChannelNetworkOptions<C, S>): Chan
     (report) => {
       const sender = new PacedSender(settings, report, codec);
       const detach = streams.attach(sender);
-      announceStreams(streams);
       return {
         send: (to, bytes, message) => sender.sendMessage(to, bytes, message),
         transfer: (install) => transferSnapshot(install, sender, settings, report),
@@ -87,7 +85,9 @@ export function channelNetwork<C, S>(options: ChannelNetworkOptions<C, S>): Chan
       };
     },
   );
-  return Object.assign(network, { streams });
+  const watched: typeof network = (action$) =>
+    defer(() => action$.pipe(networkWatcher.current()?.(streams, network) ?? network));
+  return Object.assign(watched, { streams });
 }
 
 /**

@@ -83,6 +83,7 @@ export type ChannelSettings<C, S> = Required<
 > & {
   /** A digest of the initial voters, or null. */
   readonly voters: number | null;
+  readonly onEvent?: unknown;
 };
 
 /** Throws a RangeError that names the option. */

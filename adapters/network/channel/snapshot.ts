@@ -27,7 +27,7 @@ export function transferSnapshot<C, S>(
   settings: ChannelSettings<C, S>,
   report: (event: NetworkEvent) => void,
 ): Observable<never> {
-  const { handshakeTimeoutMs, id, maxSnapshotBytes, scheduler, stallTimeoutMs } = settings;
+  const { handshakeTimeoutMs, id, scheduler, stallTimeoutMs } = settings;
   const post = (contentOf: (ask: number) => Content): Observable<never> =>
     sender.isRemote(to)
       ? new PartWriter(to, sender, settings).transfer('snapshot', [contentOf(sender.nextAsk())])
@@ -35,7 +35,6 @@ export function transferSnapshot<C, S>(
   return defer(() => {
     const bytes = packOrWarn(snapshot, settings);
     if (to === id) throw new Error('the receiver is this node');
-    if (bytes.length > maxSnapshotBytes) throw new Error('too large');
     return concat(
       sender.ask(to, (ask) => ({ type: 'ask', ask }), handshakeTimeoutMs, asksMs),
       defer(() => post((ask) => ({ type: 'snapshot', term, bytes, ask }))),
@@ -51,14 +50,17 @@ export function transferSnapshot<C, S>(
 
 const warned = new WeakSet();
 
+/** Throws if the snapshot can't be sent. The first time, it also warns, unless `onEvent` is set. */
 function packOrWarn<C, S>(snapshot: Snapshot<S>, settings: ChannelSettings<C, S>): Uint8Array {
   try {
-    return packSnapshot(snapshot, settings.snapshots);
+    const bytes = packSnapshot(snapshot, settings.snapshots);
+    if (bytes.length > settings.maxSnapshotBytes) throw new Error('too large');
+    return bytes;
   } catch (error) {
-    if (!warned.has(settings)) {
+    if (!warned.has(settings) && settings.onEvent === undefined) {
       console.warn(
-        `rxraft: ${settings.id} can't send its snapshot (${errorMessage(error)}), so a node stays ` +
-          'behind. Give channelNetwork a codec for the state, as the option snapshots',
+        `rxraft: ${settings.id} can't send its snapshot (${errorMessage(error)}), so a node ` +
+          'stays behind. See the options snapshots and maxSnapshotBytes of channelNetwork',
       );
     }
     warned.add(settings);

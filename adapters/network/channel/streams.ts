@@ -2,9 +2,10 @@
  * Streams of bytes between two nodes, beside the messages of Raft. Replicas forward requests on
  * them. Frames are numbered, so a stream delivers all of them in order, or ends.
  */
-import type { Observable } from 'rxjs';
+import type { Observable, OperatorFunction } from 'rxjs';
 import { filter, Subject } from 'rxjs';
 import type { NodeId } from '../../../lib/position.js';
+import { whileSubscribing } from '../while-subscribing.js';
 import type { Content } from './frames.js';
 import type { PacedSender } from './pacing.js';
 
@@ -24,6 +25,14 @@ export interface PeerStreams {
   open(to: NodeId): PeerStream | null;
 }
 
+/** Gets the streams of a network that is being subscribed, and wraps that network. */
+export type NetworkWatcher = <A, B>(
+  streams: ChannelStreams,
+  network: OperatorFunction<A, B>,
+) => OperatorFunction<A, B>;
+
+export const networkWatcher = /* @__PURE__ */ whileSubscribing<NetworkWatcher>('networkWatcher');
+
 type Sender = Pick<PacedSender<unknown>, 'hasRoomFor' | 'nextAsk' | 'progress$' | 'sendInOrder'>;
 type StreamFrame = Extract<Content, { readonly type: 'stream' }>;
 
@@ -41,8 +50,12 @@ export class ChannelStreams implements PeerStreams {
     return () => {
       if (this.sender !== sender) return;
       this.sender = null;
-      for (const stream of this.streams.values()) stream.close();
+      this.closeAll();
     };
+  }
+
+  closeAll(): void {
+    for (const stream of this.streams.values()) stream.close();
   }
 
   open(to: NodeId): PeerStream | null {

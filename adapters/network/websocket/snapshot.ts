@@ -212,7 +212,7 @@ export class SnapshotConnection<S> {
       return download;
     }
     await receiver.abort();
-    const writer = receiver.snapshots.create(digest);
+    const writer = receiver.snapshots.createForDigest?.(digest) ?? receiver.snapshots.create();
     return (receiver.download = { digest, writer, pieces: 0, bytes: 0, connection: this });
   }
 

@@ -36,8 +36,8 @@ const maxRecordBytes = 1 << 20;
 const waitMs = { step: 2, longest: 50 };
 
 const notWritten =
-  'its snapshot was not written. Only websocketNetwork sends the files of saveAndLoad: on another ' +
-  'network, leave out saveAndLoad, and give diskStore the option snapshots';
+  'its snapshot was not written. The files of saveAndLoad need a websocketNetwork with ' +
+  'store.snapshots. Otherwise leave out saveAndLoad, and give diskStore the option snapshots';
 
 type Actions<C> = readonly StorageAction<C, SnapshotFile>[];
 

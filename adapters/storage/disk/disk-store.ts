@@ -34,7 +34,6 @@ import type { SnapshotFile } from './log-blocks.js';
 import { recoverLog } from './log-recovery.js';
 import type { VoteMarks } from './vote-marks.js';
 import { markAsCut, openVoteMarks } from './vote-marks.js';
-import { SnapshotFiles } from './snapshot-files.js';
 import { removeFile } from './system.js';
 
 export { ConfigError } from '../../../lib/config.js';
@@ -93,8 +92,8 @@ export interface DiskStore<C, S = SnapshotFile> extends Store<C, S> {
  * opened or is not complete (see `StoreFault`), and leaves the data unchanged.
  *
  * With the codec `snapshots`, the store saves and recovers the state itself, so it fits each
- * network, `customReplica` and a room. It encodes a state in one step, and later writes wait for its
- * file. If the codec throws, the store warns, and keeps the log instead.
+ * network, `customReplica` and a room. It encodes a state in one step, and later writes wait for
+ * its file. If the codec throws, the store warns, and keeps the log instead.
  *
  * @example
  * ```ts
@@ -122,8 +121,8 @@ export function diskStore<C, S = SnapshotFile>(
  * Opens a folder and durably increments its generation. Rejects with a StoreError if it can't be
  * opened or is not complete (see `StoreFault`), and leaves the data unchanged.
  *
- * Without the codec `snapshots`, a snapshot is a file that `saveAndLoad` writes in pieces. That suits
- * large states, but only `websocketNetwork` can send such a file.
+ * Without the codec `snapshots`, a snapshot is a file that `saveAndLoad` writes in pieces. That
+ * suits large states, but only `websocketNetwork` can send such a file.
  */
 export function diskStore<C>(options: DiskStoreOptions<C>): Promise<DiskStore<C>>;
 export async function diskStore<C, S>(options: Options<C, S>): Promise<DiskStore<C, S>> {
@@ -177,10 +176,9 @@ async function openStore<C, S>(
   } catch (error) {
     throw damaged(folder, error);
   }
-  const snapshots = new SnapshotFiles(folder);
+  const snapshots = new EncodedFiles(folder, options.snapshots);
   await snapshots.begin(snapshot?.data ?? null);
-  const encoded = new EncodedFiles(folder, snapshots, options.snapshots);
-  const saved = snapshot && (await encoded.recover(snapshot));
+  const saved = snapshot && (await snapshots.recover(snapshot));
 
   // The checks are done. Nothing above this line writes to the log.
   if (isCut) await markAsCut(folder);
@@ -209,9 +207,12 @@ async function openStore<C, S>(
   const store = storeOf<C, S, FileOrBytes>({
     where: folder,
     recovered: { ...recovered, snapshot: saved },
-    snapshots: { encode: (data) => encoded.encode(data), isInLog: (position) => log.has(position) },
+    snapshots: {
+      encode: (data) => snapshots.encodeState(data),
+      isInLog: (position) => log.has(position),
+    },
     write: async (actions) => {
-      await log.write(haveFiles(actions) ? actions : await encoded.write(actions));
+      await log.write(haveFiles(actions) ? actions : await snapshots.write(actions));
       acknowledged.note({ number: log.number });
     },
     noteCommitted: (index) => {
@@ -230,7 +231,7 @@ async function openStore<C, S>(
   };
   return {
     ...store,
-    snapshots: encoded.store,
+    snapshots: snapshots as SnapshotStore<unknown> as SnapshotStore<S>,
     peerLogs,
     voteMarks,
     reader: {

@@ -5,7 +5,7 @@
 import type { StorageAction } from '../../../lib/action.js';
 import type { Snapshot } from '../../../lib/snapshot.js';
 import { joinBytes } from '../../codec/containers.js';
-import type { SnapshotStore } from '../../codec/snapshot-store.js';
+import type { SnapshotStore, SnapshotWriter } from '../../codec/snapshot-store.js';
 import {
   chunksOf,
   encodedSnapshots,
@@ -17,34 +17,52 @@ import { stateCodec } from '../../codec/state-codec.js';
 import type { Codec } from '../../codec/values.js';
 import { valueCodec } from '../../codec/values.js';
 import { errorMessage } from '../../errors.js';
+import { copyOfBytes } from '../snapshot-encoding.js';
 import { StoreError } from '../store.js';
 import type { LoggedFile, SnapshotFile } from './log-blocks.js';
-import type { SnapshotFiles } from './snapshot-files.js';
+import { SnapshotFiles } from './snapshot-files.js';
 
 export type FileOrBytes = SnapshotFile | Uint8Array;
 
-export class EncodedFiles<S> {
-  constructor(
-    private readonly folder: string,
-    private readonly files: SnapshotFiles,
-    private readonly given: Codec<S> | undefined,
-  ) {}
+/** Encoding a larger state can block a leader for as long as an election timeout. */
+const largeBytes = 32 << 20;
 
-  /** For `saveAndLoad` and `websocketNetwork`. It takes both kinds of data. */
-  get store(): SnapshotStore<S> {
-    const files = this.files as SnapshotStore<unknown> as SnapshotStore<S>;
-    const states = encodedSnapshots(this.given ?? valueCodec<S>());
-    const storeOf = (data: S): SnapshotStore<S> => (isSnapshotFile(data) ? files : states);
-    return {
-      create: (digest) => (digest === undefined || isFileDigest(digest) ? files : states).create(),
-      read: (data, from) => storeOf(data).read(data, from),
-      describe: (data) => storeOf(data).describe(data),
-    };
+/** As a `SnapshotStore`, for `saveAndLoad` and `websocketNetwork`, it takes both kinds of data. */
+export class EncodedFiles<S> extends SnapshotFiles {
+  private readonly states: SnapshotStore<S>;
+  private hasWarned = false;
+
+  constructor(
+    private readonly where: string,
+    private readonly given: Codec<S> | undefined,
+  ) {
+    super(where);
+    this.states = encodedSnapshots(given ?? valueCodec<S>());
   }
 
-  encode(data: S): FileOrBytes {
-    // A codec may use its buffer again.
-    return isSnapshotFile(data) ? data : new Uint8Array(this.codecOf(this.given).encode(data));
+  createForDigest(digest: string): SnapshotWriter<SnapshotFile> {
+    return isFileDigest(digest) ? this.create() : (this.states.create() as SnapshotWriter<never>);
+  }
+
+  override async *read(data: unknown, from = 0): AsyncGenerator<Uint8Array, void> {
+    yield* isSnapshotFile(data) ? super.read(data, from) : this.states.read(data as S, from);
+  }
+
+  override describe(data: unknown): { readonly digest: string; readonly bytes: number } {
+    return isSnapshotFile(data) ? super.describe(data) : this.states.describe(data as S);
+  }
+
+  encodeState(data: S): FileOrBytes {
+    if (isSnapshotFile(data)) return data;
+    const bytes = copyOfBytes(this.codecOf(this.given).encode(data));
+    if (bytes.length > largeBytes && !this.hasWarned) {
+      this.hasWarned = true;
+      console.warn(
+        `rxraft: the snapshot in ${this.where} has ${bytes.length >> 20} MiB. Encoding it in one ` +
+          'step can cause elections: use saveAndLoad on a websocketNetwork, or replica()',
+      );
+    }
+    return bytes;
   }
 
   /** Writes the files that the actions need. Rejects with a StoreError. */
@@ -64,24 +82,24 @@ export class EncodedFiles<S> {
   async recover(snapshot: Snapshot<LoggedFile>): Promise<Snapshot<S>> {
     const { codec } = snapshot.data;
     if (codec === undefined) return snapshot as Snapshot<S>;
-    const hint = 'pass the codec that wrote it as the option snapshots';
+    const hint = 'pass the codec that wrote it as the option snapshots, also with saveAndLoad';
     if (codec === 'given' && this.given === undefined) {
-      throw new StoreError('version', this.folder, `its snapshot is an encoded state: ${hint}`);
+      throw new StoreError('version', this.where, `its snapshot is an encoded state: ${hint}`);
     }
     const pieces: Uint8Array[] = [];
-    for await (const piece of this.files.read(snapshot.data)) pieces.push(piece);
+    for await (const piece of super.read(snapshot.data)) pieces.push(piece);
     try {
       const states = this.codecOf(codec === 'given' ? this.given : undefined);
       return { ...snapshot, data: states.decode(joinBytes(pieces)) };
     } catch (cause) {
       const text = `its snapshot can't be decoded (${errorMessage(cause)}): ${hint}`;
-      throw new StoreError('version', this.folder, text, { cause });
+      throw new StoreError('version', this.where, text, { cause });
     }
   }
 
   private async fileOf(data: FileOrBytes): Promise<LoggedFile> {
     if (!(data instanceof Uint8Array)) return data;
-    const file = await writeSnapshot(chunksOf(data), this.files);
+    const file = await writeSnapshot<SnapshotFile>(chunksOf(data), this);
     return { ...file, codec: this.given === undefined ? 'default' : 'given' };
   }
 

@@ -40,7 +40,7 @@ export interface SnapshotFile {
   readonly bytes: number;
 }
 
-/** `codec`: the file has a state that the store has encoded, by the option `snapshots` or without. */
+/** `codec`: the store has encoded this state itself, by the option `snapshots` or without. */
 export interface LoggedFile extends SnapshotFile {
   readonly codec?: 'given' | 'default' | undefined;
 }

@@ -73,7 +73,15 @@ export class ReplicatedApplication<State, Command, Result> {
       initialState: states.decode(this.initialState),
       pack: (list) => commands.encode(list),
       unpack: (bytes) => commands.decode(bytes),
-      save: (state) => states.encode(state),
+      save: (state) => {
+        try {
+          return states.encode(state);
+        } catch (error) {
+          // The state machine would only warn, and the run would test no snapshots.
+          this.fail(`${node} died: ${String(error)}`);
+          return undefined;
+        }
+      },
       load: (data) => states.decode(data),
       snapshotEvery: { entries: profile.snapshotEntries },
       limits: { maxPending: profile.maxPending, maxBatchCommands: profile.maxBatchCommands },

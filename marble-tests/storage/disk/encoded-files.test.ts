@@ -1,9 +1,9 @@
-/** A folder whose snapshot was written with or without the option `snapshots`, and is opened either way. */
+/** A folder that is written with or without the option `snapshots`, and opened either way. */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { from, lastValueFrom } from 'rxjs';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import type { Codec } from '../../../adapters/codec/values.js';
 import { byteCodec, textCodec, valueCodec } from '../../../adapters/codec/values.js';
 import { channelNetwork, portsTo } from '../../../adapters/network/channel/channel-network.js';
@@ -79,6 +79,22 @@ it.each([undefined, valueCodec()])(
 it("fails at a snapshot of another node that it can't encode, because its log lacks that data", async () => {
   const { open, write } = newFolder();
   await expect(write(await open(textCodec), 42)).rejects.toMatchObject({ reason: 'failed' });
+});
+
+it('saves no empty file for a codec that returns text', async () => {
+  const { open, write, files } = newFolder();
+  const json = { encode: JSON.stringify, decode: JSON.parse } as never;
+  await expect(write(await open(json), 42)).rejects.toThrow('must return a Uint8Array');
+  expect(files()).toEqual([]);
+});
+
+it('warns once of a state that takes long to encode', async () => {
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined);
+  onTestFinished(() => warn.mockRestore());
+  const { open, write } = newFolder();
+  const large = new Uint8Array(33 << 20);
+  await write(await open(byteCodec), Uint8Array.of(1), large, large);
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('has 33 MiB')]]);
 });
 
 it('channelNetwork refuses the files of a store at once', async () => {
