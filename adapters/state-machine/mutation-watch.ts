@@ -80,9 +80,10 @@ function itemsOf(value: object): unknown[] {
     if (isDate(value)) return [value.getTime()];
     // Immutable collections change their caches.
     if (isImmutable(value)) return [];
+    const keys = Object.keys(value);
+    if (keys.length > sampleLength) return keys;
     // A getter may return a new value each time.
-    const fields = Object.keys(value).map((key) => Object.getOwnPropertyDescriptor(value, key));
-    return fields.map((field) => field?.value as unknown);
+    return keys.map((key) => Object.getOwnPropertyDescriptor(value, key)?.value as unknown);
   } catch {
     return [];
   }

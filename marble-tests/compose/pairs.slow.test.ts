@@ -3,7 +3,7 @@
  * snapshot, so the late node needs that snapshot. The state has a Set, which is no plain value.
  */
 import { firstValueFrom, ReplaySubject, share } from 'rxjs';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, it } from 'vitest';
 import { room } from '../../adapters/room/room.js';
 import type { Open } from './parts.js';
 import { composable } from './parts.js';
@@ -21,16 +21,17 @@ const program = {
 };
 const after = (count: number): State => ({ seen: new Set(range(0, count)) });
 
-describe.each(Object.entries(stores))('%s', (_, newPlace) => {
-  describe.each(Object.entries(networks))('on %s', (_, newNetwork) => {
-    it.each(['loop', 'customReplica'] as const)(
+describe.concurrent.each(Object.entries(stores))('%s', (_, newPlace) => {
+  describe.concurrent.each(Object.entries(networks))('on %s', (_, newNetwork) => {
+    it.concurrent.for(['loop', 'customReplica'] as const)(
       'in a %s: a late node gets a snapshot, and restarts from it',
-      async (host) => {
+      async (host, { expect, onTestFinished }) => {
         const trio = new Trio(
           host,
           () => newPlace(),
           await newNetwork(),
           () => program,
+          onTestFinished,
         );
         await trio.start('a', 'b');
         await trio.dispatch(range(0, 12));
@@ -51,9 +52,9 @@ describe.each(Object.entries(stores))('%s', (_, newPlace) => {
     );
   });
 
-  it.each(Object.entries(channels))(
-    'in a room on %s: a newcomer gets a snapshot, and restarts from it',
-    async (_, newChannel) => {
+  it.concurrent.for(Object.entries(channels))(
+    'in a room on $0: a newcomer gets a snapshot, and restarts from it',
+    async ([, newChannel], { expect, onTestFinished }) => {
       const open = await newChannel();
       const enter = async (place: Open, create: boolean) => {
         const store = await place();

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import type { Observable } from 'rxjs';
 import { firstValueFrom, share, Subject } from 'rxjs';
 import { webSocket } from 'rxjs/webSocket';
-import { afterAll, onTestFinished, vi } from 'vitest';
+import { afterAll, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { valueCodec } from '../../adapters/codec/values.js';
 import { levelStore } from '../../adapters/compat/level/level-store.js';
@@ -45,7 +45,9 @@ export async function composable(name: string) {
   vi.stubGlobal('navigator', { locks: fakeLocks() });
   const base = mkdtempSync(join(tmpdir(), 'rxraft-'));
   const guide = new Snippets('docs/guides/operator.md', name);
+  const closings: (() => void)[] = [];
   afterAll(() => {
+    for (const close of closings) close();
     guide.remove();
     rmSync(base, { recursive: true });
   });
@@ -94,7 +96,7 @@ export async function composable(name: string) {
       const event$ = relay({ listen: '127.0.0.1:0' }).pipe(share());
       const listening = firstValueFrom(event$.pipe(ofType('listening')));
       const running = event$.subscribe();
-      onTestFinished(() => running.unsubscribe());
+      closings.push(() => running.unsubscribe());
       const url = `${(await listening).url}/c`;
       return () => subjectChannel(webSocket<string>({ url, WebSocketCtor: WebSocket as never }));
     },
@@ -119,7 +121,7 @@ export async function composable(name: string) {
         ['a', 'b', 'c'].map((id) => [id, createServer().listen(0, '127.0.0.1')]),
       );
       await Promise.all([...servers.values()].map((server) => once(server, 'listening')));
-      onTestFinished(() => servers.forEach((server) => server.close()));
+      closings.push(() => servers.forEach((server) => server.close()));
       const peers = (id: string) =>
         `127.0.0.1:${(servers.get(id)?.address() as AddressInfo | null)?.port}`;
       return (id, { snapshots = codecs.snapshots }) =>

@@ -36,9 +36,11 @@ export class Trio<State> {
     newPlace: () => Open,
     private readonly connect: Connect,
     private readonly program: Program<State>,
+    /** A concurrent test passes its own. */
+    onFinished = onTestFinished,
   ) {
     this.places = { a: newPlace(), b: newPlace(), c: newPlace() };
-    onTestFinished(() => this.stop(...this.running.keys()));
+    onFinished(() => this.stop(...this.running.keys()));
   }
 
   async start(...ids: Id[]): Promise<void> {
