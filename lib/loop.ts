@@ -201,7 +201,9 @@ export function loop<C, S>(
   });
 }
 
-function withStateMachine<C, S>(given: FirstAdapters<C, S>): Adapters<C, S> {
+function withStateMachine<C, S>(
+  given: Omit<Adapters<C, S>, 'stateMachine'> & { machine: Adapters<C, S>['stateMachine'] },
+): Adapters<C, S> {
   const { clock, storage, network, machine } = given;
   return { clock, storage, network, stateMachine: machine };
 }

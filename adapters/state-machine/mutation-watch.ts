@@ -12,7 +12,7 @@ const sampleLength = 30_000;
 /** Of one array, Map or Set, so that the sample also reaches the objects in it. */
 const itemsPerObject = 5000;
 
-const valuesPerBatch = 64;
+const valuesPerBatch = 32;
 
 interface Seen {
   readonly value: object;
@@ -74,7 +74,7 @@ function itemsOf(value: object): unknown[] {
   try {
     if (Array.isArray(value) || ArrayBuffer.isView(value)) {
       const list = value as unknown[];
-      return [list.length, ...firstOf(list)];
+      return [list.length, ...list.slice(0, itemsPerObject)];
     }
     if (isMap(value) || isSet(value)) return [value.size, ...firstOf(value.values())];
     if (isDate(value)) return [value.getTime()];
@@ -89,7 +89,7 @@ function itemsOf(value: object): unknown[] {
   }
 }
 
-function* firstOf(items: Iterable<unknown>): Generator<unknown> {
+function* firstOf(items: Iterable<unknown>): Generator {
   let count = 0;
   for (const item of items) {
     if (++count > itemsPerObject) return;

@@ -171,7 +171,7 @@ export function storeOf<C, S, Stored>(options: {
   const notes = noteCommitted && { noteCommitted };
   if (noteCommitted && recovered.entries) {
     // A core may get `recovered` and run on another storage.
-    const value = (index: LogIndex): void => void (used && noteCommitted(index));
+    const value = (index: LogIndex): void => (used ? noteCommitted(index) : undefined);
     Object.defineProperty(recovered.entries, 'noteCommitted', { value });
   }
   const erasing = erase && {

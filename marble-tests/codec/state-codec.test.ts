@@ -8,7 +8,7 @@ const states = stateCodec(valueCodec<unknown>());
 it('gives a plain value the bytes of valueCodec, and leaves other codecs as they are', () => {
   const value = { list: [1, 'two', new Date(3)] };
   expect(states.encode(value)).toEqual(valueCodec().encode(value));
-  const derived = { ...valueCodec(), encode: textCodec.encode };
+  const derived = { ...valueCodec(), encode: (text: string) => textCodec.encode(text) };
   expect([textCodec, derived].filter((codec) => stateCodec(codec as never) !== codec)).toEqual([]);
 });
 

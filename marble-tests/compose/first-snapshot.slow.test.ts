@@ -21,6 +21,7 @@ const inMemory: Wiring = ['memoryStore', 'memoryNetwork'];
 const onDisk: Wiring = ['diskStore', 'rxjs/webSocket'];
 const inPages: Wiring = ['indexedDbStore', 'broadcastChannel'];
 const inFiles: Wiring = ['diskStore without a codec', 'websocketNetwork', 'files'];
+const named = (wiring: Wiring): [string, Wiring] => [`${wiring[0]} on ${wiring[1]}`, wiring];
 
 /** Two nodes take 12 commands and restart. A late node joins, and all take 2 more. */
 async function run<State>(
@@ -29,7 +30,7 @@ async function run<State>(
 ) {
   const options = ({ snapshots }: AnyStore) => ({
     ...program(),
-    ...(files && saveAndLoad<State, never>(snapshots!)),
+    ...(files && saveAndLoad<State, never>(snapshots as never)),
   });
   const trio = new Trio('loop', () => stores[store](), await networks[network](), options);
   await trio.start('a', 'b');
@@ -52,7 +53,7 @@ const pure =
 const nested = (depth: number, value: unknown): unknown =>
   depth === 0 ? value : [nested(depth - 1, value)];
 
-describe.each([inMemory, onDisk, inPages, inFiles])('%s on %s', (...wiring) => {
+describe.each([inMemory, onDisk, inPages, inFiles].map(named))('%s', (_, wiring) => {
   it('a state with Maps, dates, bigints and 100 levels works, without a warning', async () => {
     const rest = { at: new Date(5), big: 2n ** 70n, deep: nested(100, 1) };
     const program = pure({ byKey: null as Map<number, unknown> | null }, ({ byKey }, key) => ({
@@ -98,9 +99,9 @@ class Seen {
 }
 const ofClass = pure({ seen: new Seen() }, ({ seen }, command) => ({ seen: seen.with(command) }));
 
-it.each([onDisk, inPages, inFiles])(
+it.each([onDisk, inPages, inFiles].map(named))(
   "a state that %s can't save keeps the log, so all nodes start and catch up",
-  async (...wiring) => {
+  async (_, wiring) => {
     const trio = await run(wiring, ofClass);
     const state = { seen: new Seen(new Set(all)) };
     await expect.poll(() => trio.states()).toStrictEqual([state, state, state]);
@@ -134,7 +135,7 @@ it('files on a network that sends only their names end the late node with the re
     await networks.memoryNetwork(),
     ({ snapshots }) => ({
       ...pure(0, (sum, by) => sum + by)(),
-      ...saveAndLoad<number, never>(snapshots!),
+      ...saveAndLoad<number, never>(snapshots as never),
     }),
   );
   await trio.start('a', 'b');
@@ -152,7 +153,7 @@ it('a cluster changes from the codec to saveAndLoad on its folders', async () =>
     await networks.websocketNetwork(),
     ({ snapshots }) => ({
       ...pure(new Set<number>(), (seen, command) => new Set([...seen, command]))(),
-      ...(hasFiles && saveAndLoad<Set<number>, never>(snapshots!)),
+      ...(hasFiles && saveAndLoad<Set<number>, never>(snapshots as never)),
     }),
   );
   for (const commands of [range(0, 7), range(7, 14)]) {

@@ -132,7 +132,10 @@ describe.each(Object.entries(arounds))('with %s around it', (_, around) => {
         expect(await contentOf(open)).toEqual(content);
 
         await follow(open, around, list);
-        expect(lastIndex((await contentOf(open)).entries!), 'the control has `recovered`').toBe(4);
+        expect(
+          lastIndex((await contentOf(open)).entries as typeof log),
+          'the control has `recovered`',
+        ).toBe(4);
       },
     );
   });
@@ -160,11 +163,12 @@ describe('a follower of customReplica on a channelNetwork', () => {
       onTestFinished(() => settle(node.stop()));
       return node;
     });
+    const [a, b] = nodes as [(typeof nodes)[0], (typeof nodes)[0]];
     await relay.pass(5000);
     return {
       relay,
-      leader: nodes[0]!,
-      add: () => settle(nodes[1]!.dispatch(1).catch(({ name }: Error) => name)),
+      leader: a,
+      add: () => settle(b.dispatch(1).catch((error: unknown) => (error as Error).name)),
     };
   }
 
@@ -225,7 +229,13 @@ it('a store refuses a copied write that lowers its term', async () => {
 it('a store takes a copied log again that is as long as its own, as from a tool', async () => {
   const open = stores.memoryStore();
   const hardState = { currentTerm: 1, votedFor: null };
-  const write = { type: 'persist', sequence: 1, hardState, entries: log, snapshot: null } as never;
+  const write = {
+    type: 'persist',
+    sequence: 1,
+    hardState,
+    entries: log as never,
+    snapshot: null,
+  } as const;
   for (let run = 0; run < 2; run += 1) await lastValueFrom(of(write).pipe((await open()).storage));
   expect((await contentOf(open)).entries).toEqual(log);
 });

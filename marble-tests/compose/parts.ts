@@ -1,6 +1,7 @@
 /** Each store and each network: ours, and those that the guide has its reader write. */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
+import type { Server } from 'node:http';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -113,7 +114,10 @@ export async function composable(name: string) {
 
   /** Each call makes a new network for the nodes a, b and c. */
   const networks = {
-    memoryNetwork: async (): Promise<Connect> => memoryNetwork<never, never>().node,
+    memoryNetwork: async (): Promise<Connect> => {
+      const network = memoryNetwork<never, never>();
+      return (id) => network.node(id);
+    },
     'rxjs/webSocket': over(channels['rxjs/webSocket']),
     broadcastChannel: over(channels.broadcastChannel),
     websocketNetwork: async (): Promise<Connect> => {
@@ -130,7 +134,7 @@ export async function composable(name: string) {
           id,
           peers,
           snapshots,
-          sockets: acceptPeers(servers.get(id)!),
+          sockets: acceptPeers(servers.get(id) as Server),
         });
     },
     "the guide's network": async (): Promise<Connect> => {

@@ -48,7 +48,7 @@ export class Trio<State> {
   }
 
   async stop(...ids: Id[]): Promise<void> {
-    await Promise.all(ids.map((id) => this.running.get(id)?.stop()));
+    await Promise.all(ids.map(async (id) => this.running.get(id)?.stop()));
     for (const id of ids) this.running.delete(id);
   }
 
@@ -61,7 +61,7 @@ export class Trio<State> {
         () =>
           tries().then(
             () => true,
-            (error: AggregateError) => this.mayRetry(error),
+            (error: unknown) => this.mayRetry(error as AggregateError),
           ),
         { timeout: 60_000, interval: 20 },
       );

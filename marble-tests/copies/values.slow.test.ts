@@ -226,8 +226,8 @@ describe.each([
   });
 
   it('valueCodec takes a Map as the codec of snapshots', () => {
-    const { encode, decode } = stateCodec(copy.valueCodec());
-    expect(decode(encode(new Map([[1, 2]])))).toEqual(new Map([[1, 2]]));
+    const states = stateCodec(copy.valueCodec());
+    expect(states.decode(states.encode(new Map([[1, 2]])))).toEqual(new Map([[1, 2]]));
   });
 
   it('channelNetwork shows its streams behind a tap', () => {

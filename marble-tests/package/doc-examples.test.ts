@@ -76,8 +76,10 @@ it('the editor shows the whole comment of `loop`', () => {
     noLib: true,
   });
   const checker = program.getTypeChecker();
-  const module = checker.getSymbolAtLocation(program.getSourceFile(path)!)!;
-  const loop = checker.getAliasedSymbol(checker.tryGetMemberInModuleExports('loop', module)!);
+  const module = checker.getSymbolAtLocation(program.getSourceFile(path) as ts.Node) as ts.Symbol;
+  const loop = checker.getAliasedSymbol(
+    checker.tryGetMemberInModuleExports('loop', module) as ts.Symbol,
+  );
   expect(ts.displayPartsToString(loop.getDocumentationComment(checker))).toContain(
     'onUnhandledError',
   );

@@ -24,7 +24,7 @@ function run<State, Data = State>(
   const [snapshots, errors]: [Data[], unknown[]] = [[], []];
   action$.pipe(machine.adapter).subscribe({
     next: (input) => input.type === 'snapshotTaken' && snapshots.push(input.data),
-    error: (error) => errors.push(error),
+    error: (error: unknown) => errors.push(error),
   });
   const apply = (...command: number[]) =>
     action$.next({
@@ -41,12 +41,13 @@ function run<State, Data = State>(
 
 type Sums = { readonly byName: Map<string, { sum: number }> };
 const sums = (sum: number): Sums => ({ byName: new Map([['x', { sum }]]) });
+const sumIn = ({ byName }: Sums) => byName.get('x') as { sum: number };
 const inPlace = (state: Sums, by: number) => (
-  (state.byName.get('x')!.sum += by),
+  (sumIn(state).sum += by),
   { state: { ...state }, result: null }
 );
 const copying = (state: Sums, by: number) => ({
-  state: sums(state.byName.get('x')!.sum + by),
+  state: sums(sumIn(state).sum + by),
   result: null,
 });
 
@@ -88,7 +89,7 @@ describe('a reducer that works in place', () => {
     [
       'the last of 3,000 rows',
       Array.from({ length: 3000 }, () => ({ n: 0 })),
-      (rows: { n: number }[]) => (rows.at(-1)!.n += 1),
+      (rows: { n: number }[]) => ((rows.at(-1) as { n: number }).n += 1),
     ],
     ['a typed array', new Float64Array(3), (numbers: Float64Array) => numbers.fill(1)],
     ['an instance', new Error('e'), (error: Error) => Object.assign(error, { code: 1 })],

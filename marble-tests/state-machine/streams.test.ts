@@ -89,7 +89,9 @@ it(
   'both error as their promises reject',
   marbles((m) => {
     const { a, b } = three();
-    const name$ = a.dispatch$({ by: -1 }).pipe(catchError(({ name }: Error) => of(name)));
+    const name$ = a
+      .dispatch$({ by: -1 })
+      .pipe(catchError((error: unknown) => of((error as Error).name)));
     m.expect(name$, '20ms ^').toBeObservable('20ms --(f|)', { f: 'CommandFailed' });
     m.expect(b.dispatch$({ by: 1 }), '20ms ^').toBeObservable('20ms #', {}, new NotLeader('a'));
     m.expect(b.read$(), '20ms ^').toBeObservable('20ms #', {}, new NotLeader('a'));

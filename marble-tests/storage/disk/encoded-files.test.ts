@@ -21,7 +21,7 @@ function newFolder() {
       cluster: 'c',
       node: 'a',
       commands: byteCodec,
-      snapshots: snapshots!,
+      snapshots: snapshots as Codec<unknown>,
     });
     onTestFinished(() => store.close());
     return store;
