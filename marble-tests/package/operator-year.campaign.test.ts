@@ -1,7 +1,7 @@
 /**
  * The node of the operator's tutorial, with its default settings, on three processes and a relay.
  * One process is down for most of 200,000 commands. The test prints the heap and the size of the
- * folders. The log is deleted in files of 32 MiB: `RXRAFT_COMMANDS=4000000` fills two of them.
+ * folders. The log is deleted in files of 32 MiB: `RXRAFT_COMMANDS=1800000` fills the first one.
  */
 import { spawn } from 'node:child_process';
 import { readdirSync, statSync } from 'node:fs';
@@ -131,7 +131,9 @@ it(
 
     for (let sum = 400_000; sum <= commands; sum += 200_000)
       later.push(await addUpTo(sum, [a, b, c]));
-    expect(Math.max(...later.map(({ heap }) => heap))).toBeLessThan(1.5 * early.heap);
+    expect(Math.max(...later.map(({ heap }) => heap))).toBeLessThan(40 * MB);
+    // The leader also keeps what is in flight to the killed process, up to its limits.
+    expect(early.heap).toBeLessThan(100 * MB);
     expect(Math.max(...later.map(({ folder }) => folder))).toBeLessThan(40 * MB);
   },
 );
