@@ -101,7 +101,7 @@ export const adapterOf = {
  */
 export function loop<C, S>(
   core: OperatorFunction<Input<C, S>, Action<C, S>>,
-  adapters: Adapters<C, S> | FirstAdapters<C, S>,
+  adapters: FirstAdapters<C, S> | Adapters<C, S>,
 ): Observable<Action<C, S>> {
   const operators = 'stateMachine' in adapters ? adapters : withStateMachine(adapters);
   let firstError: unknown;
