@@ -15,7 +15,7 @@ it('gives a plain value the bytes of valueCodec, and leaves other codecs as they
 it('decodes a Map to one that has the same bytes, and can be changed', () => {
   const bytes = states.encode(new Map([['tags', new Set(['x'.repeat(300_000)])]]));
   const decoded = states.decode(bytes) as Map<string, unknown>;
-  expect(Buffer.compare(states.encode(decoded), bytes)).toBe(0);
+  expect(states.encode(decoded).join()).toBe(bytes.join());
   expect(decoded.delete('tags')).toBe(true);
 });
 

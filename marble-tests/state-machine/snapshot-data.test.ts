@@ -136,7 +136,7 @@ describe('a reducer that works in place', () => {
 it('the copy of a state keeps cycles, holes, prototypes, instances and frozen constants', () => {
   const [constant, instance] = [Object.freeze({ name: 'idle' }), new URL('https://example.org')];
   const changing = {
-    bytes: Buffer.from([1]),
+    bytes: 'Buffer' in globalThis ? Buffer.from([1]) : Uint8Array.of(1),
     at: new Date(1),
     tags: new Set([[1]]),
     bare: Object.create(null) as object,
