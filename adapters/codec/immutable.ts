@@ -31,9 +31,11 @@ export function immutableTypeOf(value: object): ImmutableType | null {
   throw refusal(`an immutable ${type} can change its order at a restart: use an Ordered${type}`);
 }
 
-/** Any collection or record of the package, with or without an order. */
-export function isImmutable(value: object): boolean {
-  return has(value, 'ITERABLE') || has(value, 'RECORD');
+/** The values of any collection or record of the package, or null. A lazy sequence gives none. */
+export function immutableItemsOf(value: object): Iterable<unknown> | null {
+  if (!has(value, 'ITERABLE') && !has(value, 'RECORD')) return null;
+  if (has(value, 'SEQ')) return [];
+  return (value as { toSeq(): { values(): Iterable<unknown> } }).toSeq().values();
 }
 
 /** An immutable collection in a plain value, at any depth, or null. */

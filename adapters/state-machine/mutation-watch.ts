@@ -1,98 +1,125 @@
 /**
- * Notices that a state is changed in place. It keeps a sample of an earlier state, which must stay
- * as it was, and compares a few of its values after each batch of commands. So it finds a rare
- * change too, but none outside the sample: the values that are nearest to the root.
+ * Notices that a state is changed in place. It records the values of an earlier state, beginning at
+ * the root. They must stay as they were, so it compares a few of them after each batch of commands.
+ * It can't see `#private` fields.
  */
-import { isImmutable } from '../codec/immutable.js';
+import { immutableItemsOf } from '../codec/immutable.js';
 import { isDate, isMap, isSet } from '../codec/realms.js';
 
-/** Taking or comparing a whole sample lasts about ten milliseconds. */
-const sampleLength = 30_000;
+/** How many keys and values are recorded, in all and of one array, Map or Set. */
+export interface Extent {
+  readonly values: number;
+  readonly items: number;
+}
 
-/** Of one array, Map or Set, so that the sample also reaches the objects in it. */
-const itemsPerObject = 5000;
+/** Takes about ten milliseconds. It cuts long lists, so that it reaches the objects in them. */
+export const sample: Extent = { values: 30_000, items: 5000 };
+
+/** Takes about a tenth of a second. Much more could cause an election. */
+export const whole: Extent = { values: 250_000, items: 250_000 };
+
+/** The numbers of a typed array are much cheaper than other values. */
+const numbersPerValue = 32;
 
 const valuesPerBatch = 32;
 
 interface Seen {
   readonly value: object;
-  readonly items: readonly unknown[];
+  readonly items: ArrayLike<unknown>;
 }
 
 export class MutationWatch {
   hasNoticed = false;
-  private sample: readonly Seen[] = [];
+  /** The last state had more values than the extent of its record. */
+  isPartial = false;
+  private seen: readonly Seen[] = [];
+  private extent = sample;
   private next = 0;
   private credit = 0;
   private states = 0;
-  /** Listing the keys of these objects takes long. */
+  /** Listing the keys of these objects takes too long for a sample. */
   private readonly large = new WeakSet();
 
-  /** The 1st, 2nd, 4th … state renews the sample, so that a short test finds most changes. */
+  /** The 1st, 2nd, 4th … state renews a sample, so that a short test finds most changes. */
   onState(state: unknown): void {
     this.states += 1;
-    if (Number.isInteger(Math.log2(this.states))) return this.renew(state);
+    const isDue = this.extent === sample && Number.isInteger(Math.log2(this.states));
+    if (isDue) return this.renew(state, sample);
     this.credit = Math.min(this.credit, 0) + valuesPerBatch;
-    for (let left = this.sample.length; left > 0 && this.credit > 0; left -= 1) {
-      this.next = (this.next + 1) % this.sample.length;
-      const seen = this.sample[this.next] as Seen;
+    for (let left = this.seen.length; left > 0 && this.credit > 0; left -= 1) {
+      this.next = (this.next + 1) % this.seen.length;
+      const seen = this.seen[this.next] as Seen;
       this.credit -= seen.items.length + 1;
-      this.hasNoticed ||= hasChanged(seen);
+      this.hasNoticed ||= this.hasChanged(seen);
     }
   }
 
-  /** Compares the whole sample, and takes a new one from this state. */
-  renew(state: unknown): void {
-    this.hasNoticed ||= this.sample.some(hasChanged);
-    this.sample = this.hasNoticed ? [] : this.sampleOf(state);
+  /** Compares all that is recorded, and then records this state. */
+  renew(state: unknown, extent: Extent): void {
+    this.hasNoticed ||= this.seen.some((seen) => this.hasChanged(seen));
+    this.extent = extent;
+    this.isPartial = false;
+    this.seen = this.hasNoticed ? [] : this.record(state);
   }
 
-  private sampleOf(state: unknown): Seen[] {
-    const sample: Seen[] = [];
-    const values = new Set([state]);
+  private record(state: unknown): Seen[] {
+    const seen: Seen[] = [];
+    const values = new Set<object>([state].filter(isObject));
     let length = 0;
     for (const value of values) {
-      if (typeof value !== 'object' || value === null || this.large.has(value)) continue;
-      const items = itemsOf(value);
-      if (items.length > sampleLength) this.large.add(value);
-      else sample.push({ value, items });
-      for (const item of items.slice(0, itemsPerObject)) values.add(item);
-      length += items.length + 1;
-      if (length > sampleLength) break;
+      const items =
+        this.extent === sample && this.large.has(value) ? null : itemsOf(value, this.extent);
+      if (items === null) {
+        this.large.add(value);
+        this.isPartial = true;
+        continue;
+      }
+      seen.push({ value, items });
+      if (Array.isArray(items)) for (const item of items) if (isObject(item)) values.add(item);
+      length += 1 + items.length / (Array.isArray(items) ? 1 : numbersPerValue);
+      if (length > this.extent.values) break;
     }
-    return sample;
+    this.isPartial ||= length > this.extent.values;
+    return seen;
+  }
+
+  private hasChanged({ value, items }: Seen): boolean {
+    const now = itemsOf(value, this.extent) ?? [];
+    for (let at = 0; at < items.length; at += 1) if (!Object.is(now[at], items[at])) return true;
+    return now.length !== items.length;
   }
 }
 
-function hasChanged({ value, items }: Seen): boolean {
-  const now = itemsOf(value);
-  return now.length !== items.length || now.some((item, at) => !Object.is(item, items[at]));
-}
-
-/** What a change in place would alter. Never throws. */
-function itemsOf(value: object): unknown[] {
+/** What a change in place would alter, or null for an object with too many keys. Never throws. */
+function itemsOf(value: object, { values, items }: Extent): ArrayLike<unknown> | null {
   try {
-    if (Array.isArray(value) || ArrayBuffer.isView(value)) {
-      const list = value as unknown[];
-      return [list.length, ...list.slice(0, itemsPerObject)];
-    }
-    if (isMap(value) || isSet(value)) return [value.size, ...firstOf(value.values())];
+    if (Array.isArray(value)) return [value.length, ...(value as unknown[]).slice(0, items)];
+    // The `slice` of a Buffer does not copy.
+    if (ArrayBuffer.isView(value))
+      return Uint8Array.prototype.slice.call(value, 0, items * numbersPerValue);
+    if (isMap(value))
+      return [value.size, ...first(value.keys(), items), ...first(value.values(), items)];
+    if (isSet(value)) return [value.size, ...first(value, items)];
     if (isDate(value)) return [value.getTime()];
-    // Immutable collections change their caches.
-    if (isImmutable(value)) return [];
+    // The fields of an immutable collection include caches.
+    const collection = immutableItemsOf(value);
+    if (collection !== null) return first(collection, items);
     const keys = Object.keys(value);
-    if (keys.length > sampleLength) return keys;
+    if (keys.length > values) return null;
     // A getter may return a new value each time.
-    return keys.map((key) => Object.getOwnPropertyDescriptor(value, key)?.value as unknown);
+    const fields = keys.map((key) => Object.getOwnPropertyDescriptor(value, key)?.value as unknown);
+    return fields.concat(keys);
   } catch {
     return [];
   }
 }
 
-function* firstOf(items: Iterable<unknown>): Generator {
-  let count = 0;
-  for (const item of items) {
-    if (++count > itemsPerObject) return;
-    yield item;
-  }
+function first(items: Iterable<unknown>, limit: number): unknown[] {
+  const list: unknown[] = [];
+  for (const item of items) if (list.push(item) >= limit) break;
+  return list;
+}
+
+export function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null;
 }

@@ -115,8 +115,10 @@ export interface StateMachineOptions<
    * warning, if a codec of rxraft refuses the state, or if `save` throws as other encoders do: at
    * once, and with a TypeError, a RangeError or a DataCloneError. Any other failure ends the node.
    *
-   * Default: the state itself, for reducers that never change it in place. If a sample of the state
-   * shows such a change, the state machine warns, and copies the state from then on.
+   * Default: the state itself, for reducers that never change it in place. If a change reaches a
+   * snapshot, the state machine warns by the next snapshot, and copies the state from then on. It
+   * watches only a part of a state with over 250,000 keys and values, and says so once. With
+   * `saveAndLoad`, it always watches only a sample.
    */
   readonly save?: (state: State) => Data | undefined | Promise<Data | undefined>;
   readonly load?: (data: Data) => State | Promise<State>;

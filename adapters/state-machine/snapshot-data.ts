@@ -8,13 +8,18 @@ import { inPieces, isSnapshotFile, storeOfSaveAndLoad } from '../codec/snapshot-
 import { seal, unseal } from '../codec/state-codec.js';
 import { stateMachineOf } from './assemble.js';
 import { copyState } from './copy-state.js';
-import { MutationWatch } from './mutation-watch.js';
+import { isObject, MutationWatch, sample, whole } from './mutation-watch.js';
 import type { StateMachineOptions, StateMachineSettings } from './options.js';
-import type { StateMachine } from './state-machine.js';
+import type { ReactiveStateMachine } from './state-machine.js';
 
 const changedInPlace =
   'rxraft: the reducer seems to change its state in place. A node that starts from a snapshot, ' +
   'or from the same initialState object, may then get another state. Return a changed copy';
+
+const tooLargeToWatch =
+  `rxraft: the state has over ${whole.values} keys and values, so a reducer that changes it in ` +
+  'place may go unnoticed, and give a late node another state. If yours always returns a changed ' +
+  'copy, there is nothing to do';
 
 /**
  * Makes a state machine with the default `save` and `load`, or with those of `saveAndLoad`. A copy
@@ -24,17 +29,30 @@ const changedInPlace =
 export function withSnapshotData<State, Command, Result, Batch, Data>(
   options: Pick<StateMachineOptions<State, Command, Result, Batch, Data>, 'save' | 'load'>,
   settings: StateMachineSettings<State, Command, Result, Batch, Data>,
-): StateMachine<State, Command, Result, Batch, Data> {
+): ReactiveStateMachine<State, Command, Result, Batch, Data> {
   const store = storeOfSaveAndLoad<Data>(options.save, options.load);
   if (options.save && !store) return stateMachineOf(settings);
   const { initialState } = settings;
-  const immutable = (): ImmutableCollection | null => immutableIn(initialState);
+  let search: { readonly found: ImmutableCollection | null } | undefined;
+  const immutable = (): ImmutableCollection | null =>
+    (search ??= { found: immutableIn(initialState) }).found;
   const watch = new MutationWatch();
   /** The newest snapshot has objects of the state itself. */
   let isShared = false;
   let hasWarned = false;
+  // Files are for states that are too large to record in one step.
+  let extent = store ? sample : whole;
+  const warnOnce = (): void => {
+    if (watch.hasNoticed && !hasWarned) console.warn(changedInPlace);
+    hasWarned = watch.hasNoticed;
+  };
   const detached = (state: State): State => {
-    watch.renew(state);
+    watch.renew(state, extent);
+    if (extent === whole && watch.isPartial) {
+      console.warn(tooLargeToWatch);
+      extent = sample;
+    }
+    warnOnce();
     isShared = !watch.hasNoticed;
     return isShared ? state : copyState(state);
   };
@@ -54,10 +72,9 @@ export function withSnapshotData<State, Command, Result, Batch, Data>(
   machine.state$.subscribe((state) => {
     if (hasWarned) return;
     watch.onState(state);
-    hasWarned = watch.hasNoticed;
-    if (hasWarned) console.warn(changedInPlace);
+    warnOnce();
     // The change may have reached that snapshot.
-    if (hasWarned && isShared) machine.takeSnapshot();
+    if (watch.hasNoticed && isShared) machine.takeSnapshot();
   });
   return machine;
 }
@@ -104,8 +121,4 @@ function lostClass(initial: unknown, data: unknown, depth: number): string | nul
     if (lost !== null) return lost;
   }
   return null;
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null;
 }

@@ -1,4 +1,5 @@
 /** The data of a snapshot: what `save` and `load` do by default, and when they fail. */
+import { List, Range, Record as RecordOf } from 'immutable';
 import { of, Subject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { byteCodec, valueCodec } from '../../adapters/codec/values.js';
@@ -100,6 +101,65 @@ describe('a reducer that works in place', () => {
     );
     run({ reducer, initialState: { part } }).apply(1);
     expect(warnings).toHaveLength(1);
+  });
+
+  describe('and changes one value of a snapshot once', () => {
+    type Row = { n: number };
+    const last = 39_999;
+    const rows = () => Array.from({ length: last + 1 }, (): Row => ({ n: 0 }));
+    const add = (row: Row | undefined) => ((row as Row).n += 1);
+    const byKey = () => Object.fromEntries(rows().entries());
+
+    /** Only the command 1 calls `change`. */
+    function afterChange(part: unknown, change: (part: never) => unknown) {
+      const reducer = (state: { part: unknown }, command: number) => {
+        if (command === 1) change(state.part as never);
+        return { state: { ...state }, result: null };
+      };
+      const node = run({ reducer, initialState: { part } });
+      for (let count = 0; count < 70; count += 1) node.apply(0);
+      node.machine.takeSnapshot();
+      node.apply(1);
+      return node;
+    }
+
+    it.each<[string, () => unknown, (part: never) => unknown]>([
+      ['a long array', rows, (list: Row[]) => add(list[last])],
+      ['a large object', byKey, (all: Record<number, Row>) => add(all[last])],
+      [
+        'a large Map',
+        () => new Map(rows().entries()),
+        (map: Map<0, Row>) => add(map.get(last as 0)),
+      ],
+      ['long bytes', () => new Uint8Array(last + 1), (bytes: Uint8Array) => (bytes[last] = 1)],
+      ['a key', () => new Map([[0, 0]]), (map: Map<number, 0>) => map.set(1, 0).delete(0)],
+      ['an immutable List', () => List(rows()), (list: List<Row>) => add(list.last())],
+      [
+        'an immutable Record',
+        () => RecordOf({ row: { n: 0 }, endless: Range(0, Infinity) })(),
+        (record: { row: Row }) => add(record.row),
+      ],
+    ])('in %s, is reported by the next snapshot, unlike its control', (_, part, change) => {
+      afterChange(part(), () => undefined).machine.takeSnapshot();
+      expect(warnings).toEqual([]);
+      afterChange(part(), change).machine.takeSnapshot();
+      expect(warnings).toEqual([expect.stringContaining('in place')]);
+    });
+
+    it.each([
+      ['rows', () => [rows(), rows()]],
+      ['keys', () => Object.fromEntries(Array<number>(250_001).fill(0).entries())],
+      ['bytes', () => new Uint8Array(8_000_001)],
+    ])('may go unnoticed among too many %s, which the first snapshot says', (_, part) => {
+      afterChange(part(), () => undefined).machine.takeSnapshot();
+      expect(warnings).toEqual([expect.stringContaining('over 250000 keys and values')]);
+    });
+
+    it('is also reported by the commands before the next snapshot', () => {
+      const { apply, snapshots } = afterChange(rows(), (list: Row[]) => add(list[last]));
+      for (let count = 0; count < 10_000; count += 1) apply(0);
+      expect([warnings.length, snapshots.length]).toEqual([1, 2]);
+    });
   });
 
   it('does not change the log through a command that it has kept', () => {
