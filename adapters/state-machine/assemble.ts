@@ -1,4 +1,4 @@
-/** Joins the requests and the applied log into the state machine that a program holds. */
+/** Joins the requests and the applied log into the `StateMachine` that a program holds. */
 import { BehaviorSubject, Observable } from 'rxjs';
 import type { Receiver } from '../clock/virtual-time.js';
 import { promiseOf } from '../clock/virtual-time.js';
@@ -7,11 +7,11 @@ import { atTheCall } from './at-the-call.js';
 import { copyCommand } from './copy-command.js';
 import type { StateMachineSettings } from './options.js';
 import { Requests } from './requests.js';
-import type { ReactiveStateMachine } from './state-machine.js';
+import type { StateMachine } from './state-machine.js';
 
 export function stateMachineOf<State, Command, Result, Batch, Data>(
   settings: StateMachineSettings<State, Command, Result, Batch, Data>,
-): ReactiveStateMachine<State, Command, Result, Batch, Data> {
+): StateMachine<State, Command, Result, Batch, Data> {
   const requests = new Requests(settings);
   const state$ = new BehaviorSubject(settings.initialState);
   const log = new AppliedLog(settings, requests, state$);

@@ -10,7 +10,7 @@ import { stateMachineOf } from './assemble.js';
 import { copyState } from './copy-state.js';
 import { isObject, MutationWatch, sample, whole } from './mutation-watch.js';
 import type { StateMachineOptions, StateMachineSettings } from './options.js';
-import type { ReactiveStateMachine } from './state-machine.js';
+import type { StateMachine } from './state-machine.js';
 
 const changedInPlace =
   'rxraft: the reducer seems to change its state in place. A node that starts from a snapshot, ' +
@@ -29,7 +29,7 @@ const tooLargeToWatch =
 export function withSnapshotData<State, Command, Result, Batch, Data>(
   options: Pick<StateMachineOptions<State, Command, Result, Batch, Data>, 'save' | 'load'>,
   settings: StateMachineSettings<State, Command, Result, Batch, Data>,
-): ReactiveStateMachine<State, Command, Result, Batch, Data> {
+): StateMachine<State, Command, Result, Batch, Data> {
   const store = storeOfSaveAndLoad<Data>(options.save, options.load);
   if (options.save && !store) return stateMachineOf(settings);
   const { initialState } = settings;

@@ -50,10 +50,49 @@ export interface StateMachine<State, Command, Result, Batch = readonly Command[]
    */
   readonly dispatch: (command: Command) => Promise<Result>;
   /**
+   * `dispatch` as a cold Observable: each subscription proposes the command, as it was at the call.
+   * The result follows the `state$` that has the command. Unsubscribing does not undo the command.
+   * It uses no promise, so it runs in a marble diagram.
+   *
+   *     subscription        -^---!
+   *     actions             -----a---      a: apply, with the command
+   *     state$              s----s'--
+   *     dispatch$(command)  -----(r|)      r: the reducer's result
+   *
+   * @example
+   * ```ts
+   * import { concatMap, of } from 'rxjs';
+   * import type { StateMachine } from 'rxraft/state-machine';
+   *
+   * declare const counter: StateMachine<number, number, number>;
+   *
+   * of(1, 2, 3).pipe(concatMap(counter.dispatch$)).subscribe(console.log); // 1, 3, 6
+   * ```
+   */
+  readonly dispatch$: (command: Command) => Observable<Result>;
+  /**
    * A linearizable read: the state contains every command that was acknowledged to any client
    * before the call. Rejects with NotLeader, Overloaded or NotApplied. It is safe to try again.
    */
   readonly read: () => Promise<State>;
+  /**
+   * `read` as a cold Observable: each subscription reads once.
+   *
+   *     subscription        -^---!
+   *     actions             -----r---      r: readReady, when a majority has answered the leader
+   *     read$()             -----(s|)      s: the state
+   *
+   * @example
+   * ```ts
+   * import { retry } from 'rxjs';
+   * import type { StateMachine } from 'rxraft/state-machine';
+   *
+   * declare const counter: StateMachine<number, number, number>;
+   *
+   * counter.read$().pipe(retry({ count: 5, delay: 200 })).subscribe(console.log);
+   * ```
+   */
+  readonly read$: () => Observable<State>;
   /**
    * `dispatch` and `read` without a promise: the receiver gets the outcome in the same turn.
    * `hold` makes larger batches, for example while the disk is busy.
@@ -99,55 +138,6 @@ export interface StateMachine<State, Command, Result, Batch = readonly Command[]
   readonly appliedIndex$: Observable<LogIndex>;
 }
 
-/** What `stateMachine` returns. */
-export interface ReactiveStateMachine<
-  State,
-  Command,
-  Result,
-  Batch = readonly Command[],
-  Data = State,
-> extends StateMachine<State, Command, Result, Batch, Data> {
-  /**
-   * `dispatch` as a cold Observable: each subscription proposes the command, as it was at the call.
-   * The result follows the `state$` that has the command. Unsubscribing does not undo the command.
-   * It uses no promise, so it runs in a marble diagram.
-   *
-   *     subscription        -^---!
-   *     actions             -----a---      a: apply, with the command
-   *     state$              s----s'--
-   *     dispatch$(command)  -----(r|)      r: the reducer's result
-   *
-   * @example
-   * ```ts
-   * import { concatMap, of } from 'rxjs';
-   * import type { ReactiveStateMachine } from 'rxraft/state-machine';
-   *
-   * declare const counter: ReactiveStateMachine<number, number, number>;
-   *
-   * of(1, 2, 3).pipe(concatMap(counter.dispatch$)).subscribe(console.log); // 1, 3, 6
-   * ```
-   */
-  readonly dispatch$: (command: Command) => Observable<Result>;
-  /**
-   * `read` as a cold Observable: each subscription reads once.
-   *
-   *     subscription        -^---!
-   *     actions             -----r---      r: readReady, when a majority has answered the leader
-   *     read$()             -----(s|)      s: the state
-   *
-   * @example
-   * ```ts
-   * import { retry } from 'rxjs';
-   * import type { ReactiveStateMachine } from 'rxraft/state-machine';
-   *
-   * declare const counter: ReactiveStateMachine<number, number, number>;
-   *
-   * counter.read$().pipe(retry({ count: 5, delay: 200 })).subscribe(console.log);
-   * ```
-   */
-  readonly read$: () => Observable<State>;
-}
-
 /**
  * Applies a reducer to the replicated log, each entry once and in order; a gap ends the node.
  * Entries without commands only advance `appliedIndex`. The state is in memory: after a restart it
@@ -191,7 +181,7 @@ export function stateMachine<
 >(
   options: StateMachineOptions<State, Command, Result | Returned['result'], Batch, Data> &
     Returning<State, Command, Returned>,
-): ReactiveStateMachine<State, Command, Result | Returned['result'], Batch, Data> {
+): StateMachine<State, Command, Result | Returned['result'], Batch, Data> {
   const settings = stateMachineSettings<State, Command, Result | Returned['result'], Batch, Data>(
     options,
   );
