@@ -3,6 +3,7 @@
  * well.
  * `replica` brings a disk and a port, for Node.
  */
+import { ConfigError } from '../../lib/config.js';
 import { clientExtensions } from '../replica/extensions.js';
 import { startPolicyOf } from '../replica/start/custom-policy.js';
 import type { Returning } from '../state-machine/options.js';
@@ -60,6 +61,9 @@ export function customReplica<
   options: CustomReplicaOptions<State, Command, Result | Returned['result']> &
     Returning<State, Command, Returned>,
 ): CustomReplica<State, Command, Result | Returned['result']> {
+  if (options.streams !== undefined && !('accepted$' in Object(options.streams))) {
+    throw new ConfigError('streams', 'it must be network.streams of a channelNetwork');
+  }
   const startPolicy = startPolicyOf(options.startRules);
   return startCustomReplica<State, Command, Result | Returned['result']>({
     ...options,

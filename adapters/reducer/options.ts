@@ -1,6 +1,7 @@
 /** The interface of a replica, and its options. */
 import type { Observable } from 'rxjs';
 import type { NodeId } from '../../lib/position.js';
+import type { PeerStreams } from '../network/channel/streams.js';
 import type { NodeHandle } from '../replica/handle.js';
 import type {
   CommonOptions,
@@ -87,6 +88,12 @@ export interface CustomReplicaOptions<State, Command, Result>
     Pick<NodeOptions, 'initialVoters' | 'clock' | 'connect' | 'scheduler'> {
   /** The node closes it when it has stopped. It holds each snapshot as one byte array. */
   readonly store: Store<Uint8Array, Uint8Array> | Promise<Store<Uint8Array, Uint8Array>>;
+  /**
+   * Lets followers forward on a `channelNetwork` that has operators around it. On all nodes, write
+   * `network: pipe(tap(log), network), streams: network.streams`. Forwarded requests go around
+   * those operators, also around one that filters or encrypts. Default: the `streams` of `network`.
+   */
+  readonly streams?: PeerStreams | undefined;
   /**
    * Set on all nodes, it lets a node whose store was lost return with its id: it votes only when it
    * has the data of the others. The old process must have ended. A new cluster then begins when all

@@ -2,7 +2,6 @@
 import { nodeTime } from '../clock/node-time.js';
 import { inlineSnapshots } from '../codec/snapshot-store.js';
 import type { Store } from '../storage/store.js';
-import type { CustomNetwork } from './custom-network.js';
 import { customNetwork } from './custom-network.js';
 import type { Extensions } from './extensions.js';
 import type { Devices, NodeEndpoint, NodeOptions, OpenDevices } from './options.js';
@@ -32,19 +31,9 @@ export interface CustomNode extends StartedNode {
 
 /** Throws a ConfigError. */
 export function startCustomNode(options: CustomNodeOptions): CustomNode {
-  const { machine } = options;
+  const { machine, duties, startPolicy } = options;
   const { upkeep } = nodeTime(options.scheduler);
   const peers = customNetwork(options, upkeep, (text) => machine.warn(text));
-  try {
-    return startOn(peers, options);
-  } catch (error) {
-    peers.cancel();
-    throw error;
-  }
-}
-
-function startOn(peers: CustomNetwork, options: CustomNodeOptions): CustomNode {
-  const { duties, startPolicy } = options;
   const node = new ReplicaNode({ ...options, connect: peers.connect }, options.extensions);
   const devicesOf = (store: Store<Bytes, Bytes>): Devices => ({
     store: { ...store, snapshots: inlineSnapshots },

@@ -10,7 +10,6 @@ import type { LargeData } from './large-data.js';
 import { RecentCommands } from './recent-commands.js';
 import type { archiveDuty } from './state/committed-log.js';
 import { answersTo } from './watch.js';
-import { findStreams } from './wrapped-network.js';
 
 const watches = { RecentCommands, answersTo };
 
@@ -29,9 +28,7 @@ export interface Extensions {
   readonly nameHistory?: typeof nameHistory;
   /** The option `archiver` needs it. */
   readonly archiveDuty?: typeof archiveDuty;
-  /** For a network of the user, who may have put operators around it. */
-  readonly findStreams?: typeof findStreams;
 }
 
 /** What each node except a member of a room offers to clients and operators. */
-export const clientExtensions: Extensions = { Administration, watches, findStreams };
+export const clientExtensions: Extensions = { Administration, watches };

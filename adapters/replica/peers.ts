@@ -37,7 +37,3 @@ export function askMembers({ id, config }: ReplicaStatus, connect: Connect): Pro
 export function noAnswer(): Promise<null> {
   return Promise.resolve(null);
 }
-
-export function noConnection(): Promise<never> {
-  return Promise.reject(new Error('no way to other nodes'));
-}

@@ -7,7 +7,6 @@ import {
   identity,
   lastValueFrom,
   map,
-  NEVER,
   noop,
   of,
   pipe,
@@ -38,7 +37,7 @@ const between =
   (adapter) =>
     pipe(operator(), adapter, operator());
 const arounds = {
-  nothing: between(() => identity),
+  nothing: identity as Around,
   'a tap': between(() => tap(noop)),
   'a copying map': between(() => map((each) => ({ ...each }))),
   'a cloning map': between(() => map((each) => structuredClone(each))),
@@ -142,7 +141,7 @@ describe.each(Object.entries(arounds))('with %s around it', (_, around) => {
 });
 
 describe('a follower of customReplica on a channelNetwork', () => {
-  async function follower(around: Around, options = {}) {
+  async function follower(around: Around, { hasStreams = false, startRules = false } = {}) {
     const relay = new VirtualRelay();
     const { time: scheduler, settle } = relay;
     const codecs = { commands: byteCodec, snapshots: byteCodec };
@@ -151,13 +150,14 @@ describe('a follower of customReplica on a channelNetwork', () => {
       const network = channelNetwork({ cluster: 'c', id, channels, scheduler, ...codecs });
       const node = customReplica({
         ...counter,
-        ...options,
+        ...(startRules && { startRules }),
         id,
         initialVoters,
         scheduler,
         store: memoryStore(),
         clock: clock({ scheduler }),
         network: id === 'b' ? around(network) : network,
+        streams: hasStreams ? network.streams : undefined,
         priority: id === 'a' ? 1 : 'never',
       });
       onTestFinished(() => settle(node.stop()));
@@ -166,7 +166,6 @@ describe('a follower of customReplica on a channelNetwork', () => {
     const [a, b] = nodes as [(typeof nodes)[0], (typeof nodes)[0]];
     await relay.pass(5000);
     return {
-      relay,
       leader: a,
       add: () => settle(b.dispatch(1).catch((error: unknown) => (error as Error).name)),
     };
@@ -174,12 +173,10 @@ describe('a follower of customReplica on a channelNetwork', () => {
 
   it.each([
     ['nothing', 1, {}],
-    ['a tap', 1, {}],
-    ['a defer', 1, {}],
-    ['a tap', 1, { startRules: true }],
-    ['a copying map', 1, { startRules: true }],
-    // It could be there to encrypt the commands.
-    ['a copying map', 'NotLeader', {}],
+    ['a tap', 1, { hasStreams: true }],
+    ['a defer', 1, { hasStreams: true }],
+    ['a copying map', 1, { hasStreams: true }],
+    ['a tap', 1, { hasStreams: true, startRules: true }],
   ] as const)(
     'with %s around it gets %s for a command, with %o',
     async (name, outcome, options) => {
@@ -188,25 +185,18 @@ describe('a follower of customReplica on a channelNetwork', () => {
     },
   );
 
-  it('does not forward around a filter that has cut it off', async () => {
+  it('without `streams`, sends no command around a filter that has just cut it off', async () => {
     let isCut = false;
-    const { relay, leader, add } = await follower(between(() => filter(() => !isCut)));
-    expect(await add()).toBe(1);
+    const { leader, add } = await follower(between(() => filter(() => !isCut)));
     isCut = true;
-    await relay.pass(200);
-    expect([await add(), leader.state]).toEqual(['NotLeader', 1]);
+    expect([await add(), leader.state]).toEqual(['NotLeader', 0]);
   });
-});
 
-it('startRules on a network without streams is refused at once, and leaves the network', () => {
-  const network = memoryNetwork<Uint8Array, Uint8Array>().node('a');
-  const options = { ...counter, id: 'a', initialVoters, network, startRules: true };
-  expect(() => customReplica({ ...options, store: memoryStore() })).toThrow(
-    'it needs the option connect',
-  );
-  const again = NEVER.pipe(network).subscribe({ error: noop });
-  expect(again.closed).toBe(false);
-  again.unsubscribe();
+  it('refuses other `streams` than those of a channelNetwork', () => {
+    const network = memoryNetwork<Uint8Array, Uint8Array>().node('a');
+    const options = { ...counter, id: 'a', initialVoters, network, streams: network as never };
+    expect(() => customReplica({ ...options, store: memoryStore() })).toThrow('network.streams');
+  });
 });
 
 it('a store refuses a copied write that lowers its term', async () => {

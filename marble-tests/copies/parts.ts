@@ -7,7 +7,6 @@ export { valueCodec } from '../../adapters/codec/values.js';
 export { turnScheduler } from '../../adapters/clock/index.js';
 export { wallClockOf } from '../../adapters/clock/turn-scheduler.js';
 export { channelsWith } from '../../adapters/network/channel/link.js';
-export { channelNetwork } from '../../adapters/network/channel/channel-network.js';
 export { claimPath } from '../../adapters/network/websocket/upgrade.js';
 export {
   acceptPeers,

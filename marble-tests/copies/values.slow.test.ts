@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import { betterAuth } from 'better-auth';
 import { createElement } from 'react';
 import { renderToString } from 'react-dom/server';
-import { defer, firstValueFrom, NEVER, noop, of, pipe, tap } from 'rxjs';
+import { defer, firstValueFrom, NEVER, noop, of } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { layoutOf } from '../../adapters/app/data/layout.js';
@@ -15,7 +15,6 @@ import type { PeerChannel } from '../../adapters/network/channel/options.js';
 import { sourceOf } from '../../adapters/reducer/checks/purity.js';
 import { withFormat } from '../../adapters/reducer/state/active-format.js';
 import { purposeIn } from '../../adapters/replica/requests/purpose.js';
-import { findStreams } from '../../adapters/replica/wrapped-network.js';
 import { AppCluster } from '../../adapters/testing/app-cluster.js';
 import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';
 import { ann, openPage, startLogins } from '../app/logins.js';
@@ -228,22 +227,6 @@ describe.each([
   it('valueCodec takes a Map as the codec of snapshots', () => {
     const states = stateCodec(copy.valueCodec());
     expect(states.decode(states.encode(new Map([[1, 2]])))).toEqual(new Map([[1, 2]]));
-  });
-
-  it('channelNetwork shows its streams behind a tap', () => {
-    const codec = copy.valueCodec<Uint8Array>();
-    const network = copy.channelNetwork({
-      cluster: 'c',
-      id: 'a',
-      channels: NEVER,
-      commands: codec,
-      snapshots: codec,
-    });
-    const onStreams = vi.fn();
-    NEVER.pipe(findStreams(pipe(tap(noop), network), onStreams, false))
-      .subscribe()
-      .unsubscribe();
-    expect(onStreams.mock.calls[0]?.[0]).toBe(network.streams);
   });
 
   it('a path of a server is taken for this copy, too', () => {

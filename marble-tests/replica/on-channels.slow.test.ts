@@ -145,12 +145,7 @@ describe('a follower', () => {
   it('rejects with NotLeader if the leader takes no requests', async () => {
     const relay = new VirtualRelay();
     const { start, settle } = clusterOn(relay);
-    const a = start('a', (network) =>
-      pipe(
-        network,
-        map((input) => ({ ...input })),
-      ),
-    );
+    const a = start('a', (network) => (action$) => network(action$));
     const b = start('b');
     await relay.pass(4000);
     await expect(settle(b.dispatch('x'))).rejects.toMatchObject({ leaderId: 'a' });

@@ -6,7 +6,7 @@
  * frame must come from that peer.
  */
 import type { OperatorFunction } from 'rxjs';
-import { Observable, defer, from, map } from 'rxjs';
+import { Observable, from, map } from 'rxjs';
 import type { NetworkAction } from '../../../lib/action.js';
 import type { NetworkInput } from '../../../lib/input.js';
 import type { NodeId } from '../../../lib/position.js';
@@ -18,7 +18,7 @@ import { channelSettingsOf } from './options.js';
 import { PacedSender } from './pacing.js';
 import { transferSnapshot } from './snapshot.js';
 import type { PeerStreams } from './streams.js';
-import { ChannelStreams, networkWatcher } from './streams.js';
+import { ChannelStreams } from './streams.js';
 
 export { EntryTooLarge } from '../../codec/messages.js';
 export { initialVotersOf } from '../network.js';
@@ -33,10 +33,7 @@ export interface ChannelNetwork<C, S> extends OperatorFunction<
   NetworkAction<C, S>,
   NetworkInput<C, S>
 > {
-  /**
-   * A `customReplica` forwards requests on these, also behind operators such as `tap`, which do not
-   * see the requests. It stops when an operator drops, delays or replaces a message.
-   */
+  /** A `customReplica` forwards requests on these. After a `pipe`, pass them as its `streams`. */
   readonly streams?: PeerStreams;
 }
 
@@ -85,9 +82,7 @@ export function channelNetwork<C, S>(options: ChannelNetworkOptions<C, S>): Chan
       };
     },
   );
-  const watched: typeof network = (action$) =>
-    defer(() => action$.pipe(networkWatcher.current()?.(streams, network) ?? network));
-  return Object.assign(watched, { streams });
+  return Object.assign(network, { streams });
 }
 
 /**

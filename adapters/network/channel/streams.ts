@@ -2,10 +2,9 @@
  * Streams of bytes between two nodes, beside the messages of Raft. Replicas forward requests on
  * them. Frames are numbered, so a stream delivers all of them in order, or ends.
  */
-import type { Observable, OperatorFunction } from 'rxjs';
+import type { Observable } from 'rxjs';
 import { filter, Subject } from 'rxjs';
 import type { NodeId } from '../../../lib/position.js';
-import { whileSubscribing } from '../while-subscribing.js';
 import type { Content } from './frames.js';
 import type { PacedSender } from './pacing.js';
 
@@ -25,14 +24,6 @@ export interface PeerStreams {
   open(to: NodeId): PeerStream | null;
 }
 
-/** Gets the streams of a network that is being subscribed, and wraps that network. */
-export type NetworkWatcher = <A, B>(
-  streams: ChannelStreams,
-  network: OperatorFunction<A, B>,
-) => OperatorFunction<A, B>;
-
-export const networkWatcher = /* @__PURE__ */ whileSubscribing<NetworkWatcher>('networkWatcher');
-
 type Sender = Pick<PacedSender<unknown>, 'hasRoomFor' | 'nextAsk' | 'progress$' | 'sendInOrder'>;
 type StreamFrame = Extract<Content, { readonly type: 'stream' }>;
 
@@ -50,12 +41,8 @@ export class ChannelStreams implements PeerStreams {
     return () => {
       if (this.sender !== sender) return;
       this.sender = null;
-      this.closeAll();
+      for (const stream of this.streams.values()) stream.close();
     };
-  }
-
-  closeAll(): void {
-    for (const stream of this.streams.values()) stream.close();
   }
 
   open(to: NodeId): PeerStream | null {

@@ -4,11 +4,13 @@ import type { Subscriber } from 'rxjs';
 import { currentScheduler } from '../../clock/turn-scheduler.js';
 import { shared } from '../../shared.js';
 import { FairLimit } from '../fair-limit.js';
-import { whileSubscribing } from '../while-subscribing.js';
 import type { LinkSettings } from './options.js';
 
-/** The group that is subscribing to its `sockets` right now, for `joinServer`. */
-export const subscribing = whileSubscribing<Group>('subscribingGroup');
+/**
+ * The groups that are subscribing to their `sockets` right now, for `joinServer`. `pipe` drops the
+ * properties of an Observable, but it subscribes to the whole chain synchronously.
+ */
+const subscribing = shared<Group[]>('subscribingGroups', []);
 
 const groupsByServer = shared('groups', new WeakMap<Server, Set<Group>>());
 
@@ -23,6 +25,16 @@ export class Group {
     private readonly subscriber: Subscriber<never>,
   ) {
     this.pendingHandshakes = new FairLimit(settings.maxPendingHandshakes);
+  }
+
+  /** Lets each `acceptPeers` that `subscribe` reaches find this group. */
+  whileSubscribing(subscribe: () => void): void {
+    subscribing.push(this);
+    try {
+      subscribe();
+    } finally {
+      subscribing.pop();
+    }
   }
 
   /**
@@ -48,8 +60,8 @@ export class Group {
 
 /** Adds the subscribing group, if there is one, to a server. Returns a function that removes it. */
 export function joinServer(server: Server): () => void {
-  const group = subscribing.current();
-  if (group === null) return () => undefined;
+  const group = subscribing.at(-1);
+  if (group === undefined) return () => undefined;
   const groups = groupsByServer.get(server) ?? new Set<Group>();
   group.checkName(groups);
   groupsByServer.set(server, groups.add(group));

@@ -16,7 +16,7 @@ import type { SnapshotStore } from '../../codec/snapshot-store.js';
 import { encodedSnapshots } from '../../codec/snapshot-store.js';
 import type { Codec } from '../../codec/values.js';
 import { networkOperator } from '../network.js';
-import { Group, joinServer, subscribing } from './group.js';
+import { Group, joinServer } from './group.js';
 import { acceptor } from './incoming.js';
 import type { PeerSocket, Settings, WebsocketNetworkOptions } from './options.js';
 import { defaultMaxFrameBytes, settingsOf } from './options.js';
@@ -81,7 +81,7 @@ export function websocketNetwork<C, S>(
           mergeMap(acceptor(group, settings, receiver)),
           finalize(() => void receiver.close().catch(() => undefined)),
         );
-        subscribing.run(group, () => input$.subscribe(subscriber));
+        group.whileSubscribing(() => input$.subscribe(subscriber));
       }),
     };
   });

@@ -24,7 +24,9 @@ export function withStartRules(
   contacts: readonly NodeId[],
 ): { readonly open: OpenDevices; readonly requests: NodeEndpoint } {
   const { id, initialVoters, connect } = node.options;
-  if (connect === undefined) throw new ConfigError('startRules', 'it needs the option connect');
+  if (connect === undefined) {
+    throw new ConfigError('startRules', 'it needs the option connect, or the option streams');
+  }
   const known = new Set([...initialVoters, ...contacts]);
   let view: () => StartStore<Bytes>;
   const open = async (): Promise<Devices | null> => {
