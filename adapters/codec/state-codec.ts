@@ -17,7 +17,19 @@ import { optionsOfValueCodec, refusal } from './values.js';
 /** MessagePack never uses this byte. */
 const marker = 0xc1;
 
-/** Returns any other codec as it is. The limits that `valueCodec` was given still hold. */
+/**
+ * Lets a `valueCodec` take each state that `replica()` takes, within its limits. Returns any other
+ * codec as it is. Use it for the snapshots in a store or a network of your own: those of rxraft
+ * already do. A state with collections of `immutable` stays encoded until a `stateMachine` loads it.
+ *
+ * @example
+ * ```ts
+ * import { stateCodec, valueCodec } from 'rxraft/codec';
+ *
+ * const states = stateCodec(valueCodec<Set<string>>());
+ * console.log(states.decode(states.encode(new Set(['ann']))).size); // 1
+ * ```
+ */
 export function stateCodec<S>(codec: Codec<S>): Codec<S> {
   const options = optionsOfValueCodec(codec);
   if (options === undefined) return codec;

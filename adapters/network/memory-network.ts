@@ -25,6 +25,7 @@ import type { NetworkAction } from '../../lib/action.js';
 import type { NetworkInput } from '../../lib/input.js';
 import type { NodeId } from '../../lib/position.js';
 import { dropAfterDiagram } from '../clock/diagram-end.js';
+import { classLostInClone } from '../codec/lost-class.js';
 import { sealedIfOffered } from '../codec/sealed-state.js';
 import { type InstallSnapshot, transfers } from './network.js';
 
@@ -144,7 +145,15 @@ function cloneSnapshot<C, S>(packet: Packet<C, S>): Packet<C, S> {
   const { input } = packet;
   if (input.type !== 'snapshotReceived') return structuredClone(packet);
   const snapshot = { ...input.snapshot, data: sealedIfOffered(input.snapshot.data) };
-  return structuredClone({ ...packet, input: { ...input, snapshot } });
+  const clone = structuredClone({ ...packet, input: { ...input, snapshot } });
+  const lost = classLostInClone(snapshot.data, clone.input.snapshot.data);
+  if (lost !== null) {
+    console.warn(
+      `rxraft: memoryNetwork turns a ${lost} of a snapshot into a plain object, so ${packet.to} ` +
+        'may get other results. Give stateMachine save and load that convert it to plain data',
+    );
+  }
+  return clone;
 }
 
 function packetOf<C, S>(from: NodeId, to: NodeId, input: Packet<C, S>['input']): Packet<C, S> {

@@ -20,7 +20,8 @@ export function copyCommand<T>(command: T): { readonly copy: T; readonly isCompl
     }
     const copy = (Array.isArray(value) ? value.slice() : { ...value }) as Record<string, unknown>;
     copies.set(value, copy);
-    for (const key of Object.keys(copy)) copy[key] = copyOf(copy[key]);
+    if (Array.isArray(copy)) copy.forEach((item, at) => (copy[at] = copyOf(item)));
+    else for (const key of Object.keys(copy)) copy[key] = copyOf(copy[key]);
     return copy;
   };
   try {

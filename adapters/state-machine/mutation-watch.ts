@@ -4,7 +4,7 @@
  * It can't see `#private` fields.
  */
 import { immutableItemsOf } from '../codec/immutable.js';
-import { isDate, isMap, isSet } from '../codec/realms.js';
+import { isDate, isMap, isRecord, isSet } from '../codec/realms.js';
 
 /** How many keys and values are recorded, in all and of one array, Map or Set. */
 export interface Extent {
@@ -26,10 +26,14 @@ const valuesPerBatch = 32;
 interface Seen {
   readonly value: object;
   readonly items: ArrayLike<unknown>;
+  /** It is an instance of a class, or within one, so `copyState` would not copy it. */
+  readonly isInInstance: boolean;
 }
 
 export class MutationWatch {
   hasNoticed = false;
+  /** It has noticed a change that a copy would keep from a snapshot. That ends the watch. */
+  needsCopy = false;
   /** The last state had more values than the extent of its record. */
   isPartial = false;
   private seen: readonly Seen[] = [];
@@ -45,28 +49,32 @@ export class MutationWatch {
     this.states += 1;
     const isDue = this.extent === sample && Number.isInteger(Math.log2(this.states));
     if (isDue) return this.renew(state, sample);
+    this.compareSome();
+  }
+
+  compareSome(): void {
     this.credit = Math.min(this.credit, 0) + valuesPerBatch;
     for (let left = this.seen.length; left > 0 && this.credit > 0; left -= 1) {
       this.next = (this.next + 1) % this.seen.length;
       const seen = this.seen[this.next] as Seen;
       this.credit -= seen.items.length + 1;
-      this.hasNoticed ||= this.hasChanged(seen);
+      this.compare(seen);
     }
   }
 
   /** Compares all that is recorded, and then records this state. */
   renew(state: unknown, extent: Extent): void {
-    this.hasNoticed ||= this.seen.some((seen) => this.hasChanged(seen));
+    for (const seen of this.seen) this.compare(seen);
     this.extent = extent;
     this.isPartial = false;
-    this.seen = this.hasNoticed ? [] : this.record(state);
+    this.seen = this.needsCopy ? [] : this.record(state);
   }
 
   private record(state: unknown): Seen[] {
     const seen: Seen[] = [];
-    const values = new Set<object>([state].filter(isObject));
+    const values = new Map<object, boolean>(isObject(state) ? [[state, false]] : []);
     let length = 0;
-    for (const value of values) {
+    for (const [value, isWithin] of values) {
       const items =
         this.extent === sample && this.large.has(value) ? null : itemsOf(value, this.extent);
       if (items === null) {
@@ -74,13 +82,22 @@ export class MutationWatch {
         this.isPartial = true;
         continue;
       }
-      seen.push({ value, items });
-      if (Array.isArray(items)) for (const item of items) if (isObject(item)) values.add(item);
+      const isInInstance = isWithin || (items.length > 0 && isInstance(value));
+      seen.push({ value, items, isInInstance });
+      if (Array.isArray(items)) {
+        for (const item of items) if (isObject(item)) values.set(item, isInInstance);
+      }
       length += 1 + items.length / (Array.isArray(items) ? 1 : numbersPerValue);
       if (length > this.extent.values) break;
     }
     this.isPartial ||= length > this.extent.values;
     return seen;
+  }
+
+  private compare(seen: Seen): void {
+    if (!this.hasChanged(seen)) return;
+    this.hasNoticed = true;
+    this.needsCopy ||= !seen.isInInstance;
   }
 
   private hasChanged({ value, items }: Seen): boolean {
@@ -112,6 +129,11 @@ function itemsOf(value: object, { values, items }: Extent): ArrayLike<unknown> |
   } catch {
     return [];
   }
+}
+
+function isInstance(value: object): boolean {
+  if (isRecord(value) || Array.isArray(value) || ArrayBuffer.isView(value)) return false;
+  return !isMap(value) && !isSet(value) && !isDate(value);
 }
 
 function first(items: Iterable<unknown>, limit: number): unknown[] {

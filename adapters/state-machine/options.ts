@@ -26,7 +26,7 @@ export const commandsPerEntry = 4096;
  *
  * It may throw to reject a command: the state stays unchanged on all nodes, and `dispatch` rejects
  * with `CommandFailed`. Return a changed copy of the state. A reducer of a `stateMachine` that
- * changes the state in place needs its own `save` and `load`, and must not throw halfway.
+ * changes the state in place needs a `save` and `load` that copy it, and must not throw halfway.
  */
 export type Reducer<State, Command, Result> = (
   state: State,
@@ -118,7 +118,7 @@ export interface StateMachineOptions<
    * Default: the state itself, for reducers that never change it in place. If a change reaches a
    * snapshot, the state machine warns by the next snapshot, and copies the state from then on. It
    * watches only a part of a state with over 250,000 keys and values, and says so once. With
-   * `saveAndLoad`, it always watches only a sample.
+   * `saveAndLoad` or functions of your own, it always watches only a sample.
    */
   readonly save?: (state: State) => Data | undefined | Promise<Data | undefined>;
   readonly load?: (data: Data) => State | Promise<State>;

@@ -1,8 +1,10 @@
-/** Converts the state to the data of a snapshot and back, unless the user's own functions do. */
+/** Converts the state to the data of a snapshot and back, and watches that data for changes. */
+import { filter, noop, take } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
 import type { ImmutableCollection } from '../codec/immutable.js';
 import { findImmutable } from '../codec/immutable.js';
-import { isRecord } from '../codec/realms.js';
+import { hasMethods } from '../codec/lost-class.js';
+import { isPromise, isRecord } from '../codec/realms.js';
 import { isSealed, offerSeal } from '../codec/sealed-state.js';
 import { inPieces, isSnapshotFile, storeOfSaveAndLoad } from '../codec/snapshot-store.js';
 import { seal, unseal } from '../codec/state-codec.js';
@@ -15,6 +17,10 @@ import type { StateMachine } from './state-machine.js';
 const changedInPlace =
   'rxraft: the reducer seems to change its state in place. A node that starts from a snapshot, ' +
   'or from the same initialState object, may then get another state. Return a changed copy';
+
+const dataChanged =
+  'rxraft: the data of a snapshot has changed, so a node that starts from it may get another ' +
+  'state. If the reducer changes its state in place, let save and load make deep copies';
 
 const tooLargeToWatch =
   `rxraft: the state has over ${whole.values} keys and values, so a reducer that changes it in ` +
@@ -31,7 +37,7 @@ export function withSnapshotData<State, Command, Result, Batch, Data>(
   settings: StateMachineSettings<State, Command, Result, Batch, Data>,
 ): StateMachine<State, Command, Result, Batch, Data> {
   const store = storeOfSaveAndLoad<Data>(options.save, options.load);
-  if (options.save && !store) return stateMachineOf(settings);
+  if (options.save && !store) return withOwnData(settings);
   const { initialState } = settings;
   let search: { readonly found: ImmutableCollection | null } | undefined;
   const immutable = (): ImmutableCollection | null =>
@@ -53,7 +59,7 @@ export function withSnapshotData<State, Command, Result, Batch, Data>(
       extent = sample;
     }
     warnOnce();
-    isShared = !watch.hasNoticed;
+    isShared = !watch.needsCopy;
     return isShared ? state : copyState(state);
   };
   const pieces = store && inPieces<State, Data>(store, immutable);
@@ -70,13 +76,43 @@ export function withSnapshotData<State, Command, Result, Batch, Data>(
   };
   const machine = stateMachineOf({ ...settings, save, load });
   machine.state$.subscribe((state) => {
-    if (hasWarned) return;
+    if (watch.needsCopy) return;
     watch.onState(state);
     warnOnce();
     // The change may have reached that snapshot.
-    if (watch.hasNoticed && isShared) machine.takeSnapshot();
+    if (watch.needsCopy && isShared) machine.takeSnapshot();
   });
   return machine;
+}
+
+/** With the user's `save` and `load`, the state may change in place, but their data must not. */
+function withOwnData<State, Command, Result, Batch, Data>(
+  settings: StateMachineSettings<State, Command, Result, Batch, Data>,
+): StateMachine<State, Command, Result, Batch, Data> {
+  const watch = new MutationWatch();
+  const record = (data: unknown): void => watch.renew(data, sample);
+  const machine = stateMachineOf<State, Command, Result, Batch, Data>({
+    ...settings,
+    save: (state) => tapResult(settings.save(state), record),
+    load: (data) => tapResult(settings.load(data), () => record(data)),
+  });
+  const hasChanged = (): boolean => {
+    watch.compareSome();
+    return watch.hasNoticed;
+  };
+  machine.state$.pipe(filter(hasChanged), take(1)).subscribe(() => console.warn(dataChanged));
+  return machine;
+}
+
+/** Adds no microtask to a promise, and calls the `then` of another thenable only once. */
+function tapResult<T>(result: T | Promise<T>, onValue: (value: T) => void): T | Promise<T> {
+  if (!isPromise(result)) {
+    onValue(result);
+    return result;
+  }
+  const promise = Promise.resolve(result);
+  promise.then(onValue, noop);
+  return promise;
 }
 
 function sealable(data: unknown, immutable: ImmutableCollection | null): unknown {
@@ -114,7 +150,8 @@ function lostClass(initial: unknown, data: unknown, depth: number): string | nul
   if (!isObject(initial) || !isObject(data) || !isRecord(data) || depth === 0) return null;
   if (!isRecord(initial)) {
     const keys = Array.isArray(initial) ? [] : Object.keys(initial);
-    return keys.length > 0 && keys.every((key) => key in data) ? initial.constructor.name : null;
+    const isCopy = keys.length > 0 && keys.every((key) => key in data);
+    return isCopy && hasMethods(initial) ? initial.constructor.name : null;
   }
   for (const key of Object.keys(initial)) {
     const lost = lostClass(initial[key], data[key], depth - 1);

@@ -21,6 +21,7 @@ const inMemory: Wiring = ['memoryStore', 'memoryNetwork'];
 const onDisk: Wiring = ['diskStore', 'rxjs/webSocket'];
 const inPages: Wiring = ['indexedDbStore', 'broadcastChannel'];
 const inFiles: Wiring = ['diskStore without a codec', 'websocketNetwork', 'files'];
+const ofGuide: Wiring = ["the guide's store", "the guide's network"];
 const named = (wiring: Wiring): [string, Wiring] => [`${wiring[0]} on ${wiring[1]}`, wiring];
 
 /** Two nodes take 12 commands and restart. A late node joins, and all take 2 more. */
@@ -53,7 +54,7 @@ const pure =
 const nested = (depth: number, value: unknown): unknown =>
   depth === 0 ? value : [nested(depth - 1, value)];
 
-describe.each([inMemory, onDisk, inPages, inFiles].map(named))('%s', (_, wiring) => {
+describe.each([inMemory, onDisk, inPages, inFiles, ofGuide].map(named))('%s', (_, wiring) => {
   it('a state with Maps, dates, bigints and 100 levels works, without a warning', async () => {
     const rest = { at: new Date(5), big: 2n ** 70n, deep: nested(100, 1) };
     const program = pure({ byKey: null as Map<number, unknown> | null }, ({ byKey }, key) => ({
@@ -99,7 +100,7 @@ class Seen {
 }
 const ofClass = pure({ seen: new Seen() }, ({ seen }, command) => ({ seen: seen.with(command) }));
 
-it.each([onDisk, inPages, inFiles].map(named))(
+it.each([onDisk, inPages, inFiles, ofGuide].map(named))(
   "a state that %s can't save keeps the log, so all nodes start and catch up",
   async (_, wiring) => {
     const trio = await run(wiring, ofClass);
@@ -112,20 +113,31 @@ it.each([onDisk, inPages, inFiles].map(named))(
   },
 );
 
-it("a state that channelNetwork can't send ends no leader, and is reported", async () => {
-  const trio = await run(['memoryStore', 'broadcastChannel'], ofClass);
-  await expect
-    .poll(() => warnings)
-    .toContainEqual(expect.stringContaining("can't send its snapshot"));
-  await trio.dispatch([14]);
-  expect(trio.errors).toEqual([]);
-});
+it.each(['broadcastChannel', 'websocketNetwork', "the guide's network"] as const)(
+  "a state that %s can't send ends no leader, and is reported",
+  async (network) => {
+    const trio = await run(['memoryStore', network], ofClass);
+    await expect
+      .poll(() => warnings)
+      .toContainEqual(expect.stringContaining("can't send its snapshot"));
+    await trio.dispatch([14]);
+    expect(trio.errors).toEqual([]);
+  },
+);
 
 it('a class that an adapter has stripped from a snapshot is reported', async () => {
   await run(inMemory, ofClass);
   await expect
     .poll(() => warnings)
     .toContainEqual(expect.stringContaining('where initialState has a Seen'));
+});
+
+it('a class that memoryNetwork strips is reported, also if initialState lacks it', async () => {
+  await run(
+    inMemory,
+    pure(new Map<number, Seen>(), (map, key) => new Map(map).set(key, new Seen())),
+  );
+  await expect.poll(() => warnings).toContainEqual(expect.stringContaining('a Seen of a snapshot'));
 });
 
 it('files on a network that sends only their names end the late node with the remedy', async () => {

@@ -193,6 +193,49 @@ describe('a reducer that works in place', () => {
   });
 });
 
+describe('with its own save and load, a reducer that works in place', () => {
+  const shallow = (state: Sums) => ({ ...state });
+  const deep = (state: Sums) => structuredClone(state);
+
+  it.each([
+    ['is reported if save shares objects', shallow, deep, 1],
+    ['is reported if an async save does', async (state: Sums) => shallow(state), deep, 1],
+    ['is reported if load does', deep, shallow, 1],
+    ['is not reported if both copy', deep, deep, 0],
+  ])('%s', async (_, save, load, count) => {
+    const node = run<Sums>({ reducer: inPlace, initialState: sums(0), save, load });
+    node.apply(1);
+    node.machine.takeSnapshot();
+    await expect.poll(() => node.snapshots).toHaveLength(1);
+    node.apply(1);
+    node.restore(sums(10));
+    node.apply(1);
+    expect(warnings).toEqual(Array(count).fill(expect.stringContaining('deep copies')));
+  });
+});
+
+it('a change within an instance, as of its cache, starts no copying, but a later one does', () => {
+  const initialState = { cache: Object.assign(new Error('e'), { hits: [0] }), list: [0] };
+  const reducer = (state: typeof initialState, command: number) => {
+    (command === 0 ? state.cache.hits : state.list).push(command);
+    return { state, result: null };
+  };
+  const { machine, apply, snapshots } = run({ reducer, initialState });
+  apply(0);
+  machine.takeSnapshot();
+  apply(1);
+  expect(snapshots.map((each) => each === initialState)).toEqual([true, false]);
+});
+
+it('a plain snapshot of a class without methods is not reported', () => {
+  class Fields {
+    sum = 0;
+  }
+  const reducer = (state: Fields) => ({ state, result: null });
+  run({ reducer, initialState: new Fields() }).restore(structuredClone(new Fields()));
+  expect(warnings).toEqual([]);
+});
+
 it('the copy of a state keeps cycles, holes, prototypes, instances and frozen constants', () => {
   const [constant, instance] = [Object.freeze({ name: 'idle' }), new URL('https://example.org')];
   const changing = {

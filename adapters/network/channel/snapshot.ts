@@ -1,10 +1,10 @@
 /** The transfer of a snapshot over a channel (§7). */
 import type { Observable } from 'rxjs';
 import { catchError, concat, defer, ignoreElements, timer } from 'rxjs';
-import type { Snapshot } from '../../../lib/snapshot.js';
 import { packSnapshot } from '../../codec/entries.js';
 import { errorMessage } from '../../errors.js';
 import type { InstallSnapshot, NetworkEvent } from '../network.js';
+import { prepareOrWarn } from '../unsent-snapshot.js';
 import type { Content } from './frames.js';
 import type { ChannelSettings } from './options.js';
 import type { ChannelSender } from './outgoing.js';
@@ -33,7 +33,11 @@ export function transferSnapshot<C, S>(
       ? new PartWriter(to, sender, settings).transfer('snapshot', [contentOf(sender.nextAsk())])
       : sender.ask(to, contentOf, stallTimeoutMs, [0]);
   return defer(() => {
-    const bytes = packOrWarn(snapshot, settings);
+    const bytes = prepareOrWarn(settings, () => {
+      const packed = packSnapshot(snapshot, settings.snapshots);
+      if (packed.length > settings.maxSnapshotBytes) throw new Error('too large');
+      return packed;
+    });
     if (to === id) throw new Error('the receiver is this node');
     return concat(
       sender.ask(to, (ask) => ({ type: 'ask', ask }), handshakeTimeoutMs, asksMs),
@@ -46,24 +50,4 @@ export function transferSnapshot<C, S>(
     }),
     ignoreElements(),
   );
-}
-
-const warned = new WeakSet();
-
-/** Throws if the snapshot can't be sent. The first time, it also warns, unless `onEvent` is set. */
-function packOrWarn<C, S>(snapshot: Snapshot<S>, settings: ChannelSettings<C, S>): Uint8Array {
-  try {
-    const bytes = packSnapshot(snapshot, settings.snapshots);
-    if (bytes.length > settings.maxSnapshotBytes) throw new Error('too large');
-    return bytes;
-  } catch (error) {
-    if (!warned.has(settings) && settings.onEvent === undefined) {
-      console.warn(
-        `rxraft: ${settings.id} can't send its snapshot (${errorMessage(error)}), so a node ` +
-          'stays behind. See the options snapshots and maxSnapshotBytes of channelNetwork',
-      );
-    }
-    warned.add(settings);
-    throw error;
-  }
 }

@@ -132,6 +132,7 @@ export type Defaulted<C, S> = Required<
   readonly lineage?: LineageCheck | undefined;
   /** A digest of the initial voters, or empty. */
   readonly voters: string;
+  readonly onEvent?: unknown;
 };
 
 /** The settings of a connection. */

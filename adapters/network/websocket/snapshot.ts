@@ -30,6 +30,7 @@ import type { SnapshotStore, SnapshotWriter } from '../../codec/snapshot-store.j
 import { isSnapshotLost } from '../../codec/snapshot-store.js';
 import type { InstallSnapshot } from '../network.js';
 import { backoffMs } from '../network.js';
+import { prepareOrWarn } from '../unsent-snapshot.js';
 import { decodeControlFrame } from './handshake.js';
 import type { Settings } from './options.js';
 import { dial } from './outgoing.js';
@@ -60,10 +61,12 @@ export function transferSnapshot<C, S>(
     const address = peers(to);
     if (to === settings.id) throw new Error('the receiver is this node');
     if (address === undefined) throw new Error('its address is not known');
-    const { bytes } = snapshots.describe(snapshot.data);
-    if (bytes > maxSnapshotBytes) {
-      throw new Error(`it has ${bytes} bytes, and maxSnapshotBytes is ${maxSnapshotBytes}`);
-    }
+    prepareOrWarn(settings, () => {
+      const { bytes } = snapshots.describe(snapshot.data);
+      if (bytes > maxSnapshotBytes) {
+        throw new Error(`it has ${bytes} bytes, and maxSnapshotBytes is ${maxSnapshotBytes}`);
+      }
+    });
     return dial(to, address, 'snapshot', settings);
   }).pipe(
     switchMap((socket) => upload(socket, install, settings)),
