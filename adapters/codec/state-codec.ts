@@ -20,7 +20,7 @@ const marker = 0xc1;
 /**
  * Lets a `valueCodec` take each state that `replica()` takes, within its limits. Returns any other
  * codec as it is. Use it for the snapshots in a store or a network of your own: those of rxraft
- * already do. A state with collections of `immutable` stays encoded until a `stateMachine` loads it.
+ * already do. A state with collections of `immutable` stays encoded until `stateMachine` loads it.
  *
  * @example
  * ```ts

@@ -82,11 +82,20 @@ export function memoryNetwork<C = unknown, S = unknown>(
 ): MemoryNetwork<C, S> {
   const { link = () => identity } = options;
   const inboxes = new Map<NodeId, Pick<Subject<NetworkInput<C, S>>, 'next'>>();
+  let hasWarned = false;
+  const onLost = (name: string): void => {
+    if (hasWarned) return;
+    hasWarned = true;
+    console.warn(
+      `rxraft: memoryNetwork strips the class ${name} from a snapshot. Unless the option load ` +
+        'of stateMachine restores it, a late node may get other results',
+    );
+  };
   const carry = (packet$: Observable<Packet<C, S>>, from: NodeId, to: NodeId) =>
     packet$.pipe(
       link(from, to),
       map((packet) =>
-        packet.input.type === 'received' ? cloneMessage(packet) : cloneSnapshot(packet),
+        packet.input.type === 'received' ? cloneMessage(packet) : cloneSnapshot(packet, onLost),
       ),
       tap((packet) => inboxes.get(packet.to)?.next(packet.input)),
       ignoreElements(),
@@ -141,18 +150,16 @@ function cloneMessage<T>(value: T): T {
   return copy;
 }
 
-function cloneSnapshot<C, S>(packet: Packet<C, S>): Packet<C, S> {
+function cloneSnapshot<C, S>(
+  packet: Packet<C, S>,
+  onLostClass: (name: string) => void,
+): Packet<C, S> {
   const { input } = packet;
   if (input.type !== 'snapshotReceived') return structuredClone(packet);
   const snapshot = { ...input.snapshot, data: sealedIfOffered(input.snapshot.data) };
   const clone = structuredClone({ ...packet, input: { ...input, snapshot } });
   const lost = classLostInClone(snapshot.data, clone.input.snapshot.data);
-  if (lost !== null) {
-    console.warn(
-      `rxraft: memoryNetwork turns a ${lost} of a snapshot into a plain object, so ${packet.to} ` +
-        'may get other results. Give stateMachine save and load that convert it to plain data',
-    );
-  }
+  if (lost !== null) onLostClass(lost);
   return clone;
 }
 

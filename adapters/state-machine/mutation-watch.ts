@@ -37,6 +37,10 @@ export class MutationWatch {
   /** The last state had more values than the extent of its record. */
   isPartial = false;
   private seen: readonly Seen[] = [];
+  /** The objects of the last renewal. They are the first ones of `seen`. */
+  private readonly base = new Set<object>();
+  /** Batches pay for renewals, so that frequent snapshots of a large state stay cheap. */
+  private budget = whole.values;
   private extent = sample;
   private next = 0;
   private credit = 0;
@@ -52,7 +56,19 @@ export class MutationWatch {
     this.compareSome();
   }
 
+  /** Without the budget for a renewal, it replaces only the record of what is new since then. */
+  onSnapshot(data: unknown, extent: Extent): void {
+    if (this.budget > 0 || extent !== this.extent || this.needsCopy) {
+      this.renew(data, extent);
+      for (const { items } of this.seen) this.budget -= costOf(items);
+    } else {
+      for (const seen of this.seen.splice(this.base.size)) this.compare(seen);
+      for (const seen of this.record(data)) this.seen.push(seen);
+    }
+  }
+
   compareSome(): void {
+    this.budget = Math.min(this.budget + valuesPerBatch, whole.values);
     this.credit = Math.min(this.credit, 0) + valuesPerBatch;
     for (let left = this.seen.length; left > 0 && this.credit > 0; left -= 1) {
       this.next = (this.next + 1) % this.seen.length;
@@ -63,11 +79,13 @@ export class MutationWatch {
   }
 
   /** Compares all that is recorded, and then records this state. */
-  renew(state: unknown, extent: Extent): void {
+  private renew(state: unknown, extent: Extent): void {
     for (const seen of this.seen) this.compare(seen);
     this.extent = extent;
     this.isPartial = false;
+    this.base.clear();
     this.seen = this.needsCopy ? [] : this.record(state);
+    for (const { value } of this.seen) this.base.add(value);
   }
 
   private record(state: unknown): Seen[] {
@@ -75,6 +93,7 @@ export class MutationWatch {
     const values = new Map<object, boolean>(isObject(state) ? [[state, false]] : []);
     let length = 0;
     for (const [value, isWithin] of values) {
+      if (this.base.has(value)) continue;
       const items =
         this.extent === sample && this.large.has(value) ? null : itemsOf(value, this.extent);
       if (items === null) {
@@ -87,7 +106,7 @@ export class MutationWatch {
       if (Array.isArray(items)) {
         for (const item of items) if (isObject(item)) values.set(item, isInInstance);
       }
-      length += 1 + items.length / (Array.isArray(items) ? 1 : numbersPerValue);
+      length += costOf(items);
       if (length > this.extent.values) break;
     }
     this.isPartial ||= length > this.extent.values;
@@ -129,6 +148,10 @@ function itemsOf(value: object, { values, items }: Extent): ArrayLike<unknown> |
   } catch {
     return [];
   }
+}
+
+function costOf(items: ArrayLike<unknown>): number {
+  return 1 + items.length / (Array.isArray(items) ? 1 : numbersPerValue);
 }
 
 function isInstance(value: object): boolean {

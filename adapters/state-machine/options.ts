@@ -116,7 +116,7 @@ export interface StateMachineOptions<
    * once, and with a TypeError, a RangeError or a DataCloneError. Any other failure ends the node.
    *
    * Default: the state itself, for reducers that never change it in place. If a change reaches a
-   * snapshot, the state machine warns by the next snapshot, and copies the state from then on. It
+   * snapshot, the state machine warns during later commands, and copies the state from then on. It
    * watches only a part of a state with over 250,000 keys and values, and says so once. With
    * `saveAndLoad` or functions of your own, it always watches only a sample.
    */

@@ -1,9 +1,9 @@
 /** Converts the state to the data of a snapshot and back, and watches that data for changes. */
-import { filter, noop, take } from 'rxjs';
+import { filter, take } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
 import type { ImmutableCollection } from '../codec/immutable.js';
 import { findImmutable } from '../codec/immutable.js';
-import { hasMethods } from '../codec/lost-class.js';
+import { classWithMethods } from '../codec/lost-class.js';
 import { isPromise, isRecord } from '../codec/realms.js';
 import { isSealed, offerSeal } from '../codec/sealed-state.js';
 import { inPieces, isSnapshotFile, storeOfSaveAndLoad } from '../codec/snapshot-store.js';
@@ -53,7 +53,7 @@ export function withSnapshotData<State, Command, Result, Batch, Data>(
     hasWarned = watch.hasNoticed;
   };
   const detached = (state: State): State => {
-    watch.renew(state, extent);
+    watch.onSnapshot(state, extent);
     if (extent === whole && watch.isPartial) {
       console.warn(tooLargeToWatch);
       extent = sample;
@@ -90,7 +90,7 @@ function withOwnData<State, Command, Result, Batch, Data>(
   settings: StateMachineSettings<State, Command, Result, Batch, Data>,
 ): StateMachine<State, Command, Result, Batch, Data> {
   const watch = new MutationWatch();
-  const record = (data: unknown): void => watch.renew(data, sample);
+  const record = (data: unknown): void => watch.onSnapshot(data, sample);
   const machine = stateMachineOf<State, Command, Result, Batch, Data>({
     ...settings,
     save: (state) => tapResult(settings.save(state), record),
@@ -104,15 +104,15 @@ function withOwnData<State, Command, Result, Batch, Data>(
   return machine;
 }
 
-/** Adds no microtask to a promise, and calls the `then` of another thenable only once. */
+/** Adds no microtask to a promise or another thenable. Its user must call only `then`, once. */
 function tapResult<T>(result: T | Promise<T>, onValue: (value: T) => void): T | Promise<T> {
   if (!isPromise(result)) {
     onValue(result);
     return result;
   }
-  const promise = Promise.resolve(result);
-  promise.then(onValue, noop);
-  return promise;
+  const then = (use: (value: T) => void, fail: (error: unknown) => void): unknown =>
+    result.then((value) => (onValue(value), use(value)), fail);
+  return { then } as Promise<T>;
 }
 
 function sealable(data: unknown, immutable: ImmutableCollection | null): unknown {
@@ -151,7 +151,7 @@ function lostClass(initial: unknown, data: unknown, depth: number): string | nul
   if (!isRecord(initial)) {
     const keys = Array.isArray(initial) ? [] : Object.keys(initial);
     const isCopy = keys.length > 0 && keys.every((key) => key in data);
-    return isCopy && hasMethods(initial) ? initial.constructor.name : null;
+    return isCopy ? classWithMethods(initial) : null;
   }
   for (const key of Object.keys(initial)) {
     const lost = lostClass(initial[key], data[key], depth - 1);

@@ -137,7 +137,7 @@ it('a class that memoryNetwork strips is reported, also if initialState lacks it
     inMemory,
     pure(new Map<number, Seen>(), (map, key) => new Map(map).set(key, new Seen())),
   );
-  await expect.poll(() => warnings).toContainEqual(expect.stringContaining('a Seen of a snapshot'));
+  await expect.poll(() => warnings).toContainEqual(expect.stringContaining('the class Seen'));
 });
 
 it('files on a network that sends only their names end the late node with the remedy', async () => {

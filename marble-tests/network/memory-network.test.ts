@@ -1,7 +1,7 @@
 /** The network within one process: diagrams with two or three nodes, and its links. */
 import type { MonoTypeOperatorFunction } from 'rxjs';
-import { BehaviorSubject, concat, NEVER, Subject } from 'rxjs';
-import { describe, expect, it } from 'vitest';
+import { BehaviorSubject, concat, NEVER, of, Subject } from 'rxjs';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Packet } from '../../adapters/network/memory-network.js';
 import {
   duplication,
@@ -261,4 +261,22 @@ describe('links', () => {
       m.expect(m.hot('-a-b|').pipe(partition(already$))).toBeObservable('----|');
     }),
   );
+});
+
+it.each([
+  ['plain data', { sum: 1 }, 0],
+  ['a class', new Subject(), 1],
+  ['a prototype without a class', Object.create({ __proto__: null, limit: 1 }) as object, 1],
+])('a network delivers snapshots with %s, and warns at most once', (_, data, warnings) => {
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined);
+  onTestFinished(() => warn.mockRestore());
+  const network = memoryNetwork();
+  const received: string[] = [];
+  for (const to of ['b', 'c']) {
+    NEVER.pipe(network.node(to)).subscribe(() => received.push(to));
+    of({ type: 'installSnapshot', to, term: 1, snapshot: { ...snapshot, data } } as const)
+      .pipe(network.node('a'))
+      .subscribe();
+  }
+  expect([received, warn.mock.calls.length]).toEqual([['b', 'c'], warnings]);
 });

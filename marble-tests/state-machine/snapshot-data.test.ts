@@ -162,6 +162,42 @@ describe('a reducer that works in place', () => {
     });
   });
 
+  describe('among frequent snapshots of a large state', () => {
+    /** Each command replaces `latest`, except that 1 changes it, and 2 changes the last row. */
+    function frequent() {
+      let reads = 0;
+      const last = { n: 0 };
+      const counted = new Proxy({}, { ownKeys: () => ((reads += 1), []) });
+      const rows = [counted, ...Array.from({ length: 20_000 }, () => ({ n: 0 })), last];
+      const initialState = { rows, latest: { n: 0 } };
+      const reducer = (state: typeof initialState, command: number) => {
+        if (command > 0) (command === 1 ? state.latest : last).n += 1;
+        return { state: { ...state, latest: { n: 0 } }, result: null };
+      };
+      const node = run({ reducer, initialState, snapshotEvery: { entries: 1 } });
+      for (let count = 0; count < 200; count += 1) node.apply(0);
+      return { ...node, reads };
+    }
+
+    it('has a control, of which most snapshots do not read the parts that they share', () => {
+      const { snapshots, reads } = frequent();
+      expect([snapshots.length, warnings]).toEqual([200, []]);
+      expect(reads).toBeLessThan(20);
+    });
+
+    it('is reported by the next snapshot if it changes a new part', () => {
+      frequent().apply(1);
+      expect(warnings).toHaveLength(1);
+    });
+
+    it('is reported by later commands if it changes a shared part', () => {
+      const { apply } = frequent();
+      apply(2);
+      for (let count = 0; count < 3000 && warnings.length === 0; count += 1) apply(0);
+      expect(warnings).toHaveLength(1);
+    });
+  });
+
   it('does not change the log through a command that it has kept', () => {
     type Post = { likes: number };
     const machine = stateMachine({
@@ -212,6 +248,19 @@ describe('with its own save and load, a reducer that works in place', () => {
     node.apply(1);
     expect(warnings).toEqual(Array(count).fill(expect.stringContaining('deep copies')));
   });
+});
+
+it('a thenable of save or load is called once, and used as soon as it settles', () => {
+  const settles: (() => void)[] = [];
+  const later = (state: Sums) =>
+    ({ then: (use: (state: Sums) => void) => settles.push(() => use(state)) }) as never;
+  const node = run<Sums>({ reducer: copying, initialState: sums(0), save: later, load: later });
+  node.restore(sums(10));
+  settles[0]?.();
+  node.apply(1);
+  node.machine.takeSnapshot();
+  settles[1]?.();
+  expect([node.snapshots, settles.length]).toEqual([[sums(11)], 2]);
 });
 
 it('a change within an instance, as of its cache, starts no copying, but a later one does', () => {
