@@ -36,7 +36,7 @@ export class MutationWatch {
   needsCopy = false;
   /** The last state had more values than the extent of its record. */
   isPartial = false;
-  private seen: readonly Seen[] = [];
+  private seen: Seen[] = [];
   /** The objects of the last renewal. They are the first ones of `seen`. */
   private readonly base = new Set<object>();
   /** Batches pay for renewals, so that frequent snapshots of a large state stay cheap. */
