@@ -185,6 +185,22 @@ describe('a reducer that works in place', () => {
       expect(reads).toBeLessThan(20);
     });
 
+    it('has a control, whose snapshots also stop reading a part that it adds later', () => {
+      let reads = 0;
+      const added = new Proxy({}, { ownKeys: () => ((reads += 1), []) });
+      const initialState = { rows: Array.from({ length: 20_000 }, () => ({ n: 0 })), added: {} };
+      const reducer = (state: typeof initialState, count: number) => ({
+        state: count === 200 ? { ...state, added } : state,
+        result: null,
+      });
+      const { apply } = run({ reducer, initialState, snapshotEvery: { entries: 1 } });
+      for (let count = 0; count < 3000; count += 1) apply(count);
+      const earlier = reads;
+      for (let count = 0; count < 200; count += 1) apply(0);
+      expect(earlier).toBeGreaterThan(0);
+      expect(reads - earlier).toBeLessThan(20);
+    });
+
     it('is reported by the next snapshot if it changes a new part', () => {
       frequent().apply(1);
       expect(warnings).toHaveLength(1);
