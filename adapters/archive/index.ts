@@ -2,6 +2,8 @@
  * Reads past data without a node or the program: from an archive, a backup or a stopped node's
  * folder. `archiver.ts` is the side that writes, and `files.ts` has the layout.
  */
+export type { ChangeReader, Write } from './changes.js';
+export { describeChanges, withChanges } from './changes.js';
 export type { Moment, Point } from './moment.js';
 export { describePoint } from './moment.js';
 export type { Past } from './past.js';

@@ -96,7 +96,11 @@ async function isContinuation(source: Source, { index }: Base): Promise<boolean>
 }
 
 /** Begins with the newest base before the target, and tries older ones if that is not enough. */
-async function reach(replay: Replay, target: Target, warn: (text: string) => void): Promise<void> {
+export async function reach(
+  replay: Replay,
+  target: Target,
+  warn: (text: string) => void,
+): Promise<Base> {
   const { source } = replay;
   const damages: Error[] = [];
   let doubt: Error | null = null;
@@ -126,7 +130,7 @@ async function reach(replay: Replay, target: Target, warn: (text: string) => voi
         const taken = describePoint({ ...replay.point, time: base.time });
         warn(`This is the snapshot of ${taken}. If its node's clock was behind, it is too new.`);
       }
-      return;
+      return base;
     }
     if (replay.firstTime !== undefined) break;
   }

@@ -18,6 +18,7 @@ import { readingMachine } from './private-state.js';
 import { RangeCursor } from './ranges.js';
 import type { Base, Entry, EntryRange, KeptLog, OpenRange, Source } from './source.js';
 import { ArchiveError, UnknownData } from './source.js';
+import type { Step } from './steps.js';
 import { stepsOf } from './steps.js';
 
 export interface PastOptions {
@@ -69,6 +70,8 @@ export class Replay {
   firstTime: number | null | undefined;
   /** Runs after each entry. */
   onEntry: (() => Promise<void>) | undefined;
+  /** The steps of the last entry that come after the revision of the last `advance`. */
+  private rest: readonly Step[] = [];
   private opened: Opened | null = null;
   private readonly cursors: readonly RangeCursor[];
   private replacedFiles = 0;
@@ -94,15 +97,17 @@ export class Replay {
     this.position = position;
     this.point = { revision: revisionAt(base.index), time: null };
     this.firstTime = undefined;
+    this.rest = [];
   }
 
   /**
-   * Applies the writes up to a revision. It can be called again only if that is the end of an
-   * entry. Rejects with an ArchiveError at a missing or damaged file, before it applies any of it.
+   * Applies the writes up to a revision. Rejects with an ArchiveError at a missing or damaged file,
+   * before it applies any of it.
    */
   async advance(revision: number): Promise<void> {
     const start = this.position.index;
     const end = indexOf(revision);
+    this.applySteps(this.rest, this.position, revision);
     while (this.position.index < end) {
       const before = this.position.index;
       for await (const entry of (await this.openNext()).entries) {
@@ -176,7 +181,13 @@ export class Replay {
     const { term, index } = next.position;
     const isInTerm = next.entry.type === 'term' || term === this.position.term;
     if (index !== this.position.index + 1 || !isInTerm) throw this.broken();
-    for (const { item, offset, revision, isWrite, time } of stepsOf(next)) {
+    this.applySteps(stepsOf(next), next.position, upTo);
+    this.position = next.position;
+  }
+
+  private applySteps(steps: readonly Step[], { term, index }: LogPosition, upTo: number): void {
+    this.rest = steps.filter(({ revision }) => revision > upTo);
+    for (const { item, offset, revision, isWrite, time } of steps) {
       if (revision > upTo) break;
       if (isWrite) {
         this.point = { revision, time };
@@ -189,7 +200,6 @@ export class Replay {
         if (cause instanceof DecodeError) throw new UnknownData(this.source.path, cause);
       }
     }
-    this.position = next.position;
   }
 
   private broken(): ArchiveError {

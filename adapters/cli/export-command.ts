@@ -1,15 +1,19 @@
 /** The command `export`: writes keys as JSON Lines, in batches. */
 import type { Command } from 'commander';
+import { Option } from 'commander';
 import { exportRecords } from './app/export.js';
 import { rawHelp } from './app/find-app.js';
 import { keyCommand } from './client-commands.js';
 import { writeExport } from './export-output.js';
 import { UsageError } from './input.js';
 import { toJson } from './json.js';
-import { addPastOptions } from './past/flags.js';
+import { addPastOptions, parseMoment } from './past/flags.js';
 import { isFileName, requireOutside } from './past/output-path.js';
 import type { ReaderFlags } from './past/readers.js';
 import { withReader } from './past/readers.js';
+import { ExportedSecrets } from './secret-tables.js';
+import type { SelectionFlags } from './selection.js';
+import { noTables, parseTables } from './selection.js';
 import { exportSqlite } from './sqlite/export.js';
 import type { KeyReader } from './store.js';
 import { jsonKey, keyCount, pagesOf } from './store.js';
@@ -19,19 +23,26 @@ For an app, the export shows one moment, and has no timers.
 To export only one table, name it before the file:
   $ rxraft export cards cards.jsonl
 
+The export names the secret tables that it has. To leave them out,
+choose the others:
+  $ rxraft export --sqlite finance.db --tables orders,customers
+
 For a key-value store, the export has keys, values and expiry. It reads
 in batches, so under writes it does not show one moment. A backup does.
 
 To bring back deleted records, run rxraft hold, find the revision of the
-deletion with rxraft history, and give that revision minus 1:
-  $ rxraft export cards --from /backup/shop --at 5734399 |
-      rxraft import --missing --triggers writes
+first wrong deletion with rxraft history, and give that revision minus 1.
+Each line has the revision of its deletion as deletedAt. Remove the lines
+of intended deletions before the import:
+  $ rxraft export --deleted --tables cards --from /backup/shop \\
+      --since 5734399 > lost.jsonl
+  $ rxraft import lost.jsonl --missing --triggers writes
 
 With --from, a bare word is a table, so write a file as ./NAME or NAME.jsonl.
 `;
 
-interface ExportFlags extends ReaderFlags {
-  readonly prefix?: string;
+interface ExportFlags extends ReaderFlags, SelectionFlags {
+  readonly deleted?: true;
   readonly sqlite?: string;
 }
 
@@ -41,27 +52,55 @@ export function addExportCommand(program: Command): void {
   addPastOptions(keyCommand(program, 'export', 'Write records or keys as JSON Lines.'))
     .argument('[file]', 'the file to write; - is standard output', '-')
     .option('--prefix <text>', 'only the keys that begin with this')
+    .addOption(
+      new Option('--tables <table,…>', 'of an app: only these tables, in this order')
+        .argParser(parseTables)
+        .conflicts(['prefix', 'raw', 'hex']),
+    )
+    .addOption(
+      new Option('--deleted', 'with --from: each deleted record, as it was just before').conflicts(
+        'sqlite',
+      ),
+    )
+    .option('--since <moment>', 'with --deleted: only after this revision or time', parseMoment)
     .option('--hex', 'the prefix is given in hexadecimal')
     .option('--sqlite <file>', 'write a new SQLite database instead (needs Node 22.13)')
     .option('--raw', rawHelp)
     .addHelpText('after', help)
     .allowExcessArguments()
     .action(async (first: string, flags: ExportFlags, { args }: Command) => {
+      if (flags.since !== undefined && !flags.deleted) {
+        throw new UsageError('--since needs --deleted. For the data of one moment, give --at');
+      }
       if (flags.sqlite !== undefined) return exportSqlite(flags.sqlite, args, flags);
       if (args.length > 2) throw new UsageError(tooMany);
+      if (flags.deleted) {
+        if (flags.from === undefined)
+          throw new UsageError(
+            '--deleted needs --from with an archive, or the folder of a stopped node',
+          );
+        const { exportDeleted } = await import('./past/deletions.js');
+        return exportDeleted(flags.from, [first, args[1]], flags);
+      }
       await withReader(flags, {
         app: (records) => exportRecords(records, [first, args[1]], flags),
-        store: (store) => {
+        store: async (store, secretTables) => {
+          if (flags.tables !== undefined) throw new UsageError(noTables);
           if (args.length > 1) throw new UsageError(tooMany);
-          return exportKeys(store, first, flags);
+          return exportKeys(store, first, flags, new ExportedSecrets(await secretTables()));
         },
       });
     });
 }
 
-async function exportKeys(store: KeyReader, file: string, flags: ExportFlags): Promise<void> {
+async function exportKeys(
+  store: KeyReader,
+  file: string,
+  flags: ExportFlags,
+  secrets: ExportedSecrets,
+): Promise<void> {
   if (flags.from !== undefined && !isFileName(file)) {
-    throw new UsageError(`these are keys, not tables: use --prefix, or write a file as ./${file}`);
+    throw new UsageError(`${noTables}, or write a file as ./${file}`);
   }
   await requireOutside(file, flags.from);
   const prefix = jsonKey(flags.prefix ?? '', flags);
@@ -69,10 +108,11 @@ async function exportKeys(store: KeyReader, file: string, flags: ExportFlags): P
   let done = 0;
   async function* pieces(): AsyncGenerator<string> {
     for await (const entries of pagesOf(store, { prefix })) {
+      for (const { key } of entries) secrets.addKey(key);
       yield entries.map((entry) => `${toJson({ ...entry, revision: undefined })}\n`).join('');
       done += entries.length;
     }
   }
-  await writeExport(pieces(), file, () => `${done.toLocaleString('en-US')} of ${total}`);
+  await writeExport(pieces(), file, () => `${done.toLocaleString('en-US')} of ${total}`, secrets);
   process.stderr.write(`Exported ${keyCount(done)}.\n`);
 }

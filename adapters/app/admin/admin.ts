@@ -69,6 +69,11 @@ export class Admin {
     );
   }
 
+  /** Those whose records this operator gets. */
+  secretTables(): Promise<string[]> {
+    return this.read({}, () => (maySeeSecrets(this.who) ? this.secrets.tables() : []));
+  }
+
   /** The types of a table's fields, for an operator who may read some of its records. */
   schema(table: string): Promise<JsonSchema> {
     const { state } = this.sessions.runtime;
@@ -107,11 +112,13 @@ export class Admin {
   }
 
   /** All such records, at one revision. It needs the right to all of them. */
-  async *export(prefix: string): AsyncGenerator<ExportedRows> {
-    this.require('read', prefix, this.label('export', prefix));
-    const ranges = await this.read({}, () => this.ranges('export', prefix));
-    this.requireSecrets('export', prefix);
-    this.audit(this.who, this.label('export', prefix), 'begun');
+  async *export(...prefixes: readonly string[]): AsyncGenerator<ExportedRows> {
+    for (const prefix of prefixes) this.require('read', prefix, this.label('export', prefix));
+    const ranges = await this.read({}, () =>
+      prefixes.flatMap((prefix) => this.ranges('export', prefix)),
+    );
+    for (const prefix of prefixes) this.requireSecrets('export', prefix);
+    for (const prefix of prefixes) this.audit(this.who, this.label('export', prefix), 'begun');
     try {
       yield* exportRows(this.sessions, ranges, this.sessions.gateway.revision);
     } catch (error) {

@@ -60,6 +60,8 @@ export const requestSchema = v.variant('type', [
     consistency,
   }),
   v.strictObject({ type: v.literal('export'), prefix: v.string() }),
+  v.strictObject({ type: v.literal('exportTables'), tables }),
+  v.strictObject({ type: v.literal('secretTables') }),
   v.strictObject({ type: v.literal('edit'), edits, lane }),
   v.strictObject({
     type: v.literal('import'),
@@ -84,6 +86,8 @@ export interface AdminResults {
   readonly get: Row | null;
   readonly list: Rows;
   readonly export: ExportedRows;
+  readonly exportTables: ExportedRows;
+  readonly secretTables: readonly string[];
   readonly edit: Edited;
   readonly import: Edited;
   readonly run: unknown;
@@ -151,11 +155,17 @@ async function replyTo(admin: Admin, request: AdminRequest): Promise<Reply> {
       return changed(await admin[request.type](request.lane));
     case 'cancelAll':
       return changed(await admin.cancelSome(request.name, request.after, request.lane));
-    case 'export': {
-      const events = eventsOf(admin.export(request.prefix));
-      return { status: 200, stream: { events, controller: new AbortController() } };
-    }
+    case 'secretTables':
+      return reply(await admin.secretTables());
+    case 'export':
+      return streamOf(admin.export(request.prefix));
+    case 'exportTables':
+      return streamOf(admin.export(...new Set(request.tables.map((table) => `${table}/`))));
   }
+}
+
+function streamOf(pages: AsyncIterable<Rows>): Reply {
+  return { status: 200, stream: { events: eventsOf(pages), controller: new AbortController() } };
 }
 
 async function* eventsOf(pages: AsyncIterable<Rows>): AsyncGenerator<ServerEvent> {

@@ -7,7 +7,7 @@ import type { Key, Range, Store, StoredRecord } from '../../store/index.js';
 import { intersect, valueOf, withPrefix } from '../../store/index.js';
 import type { TableDefinitions } from '../model/table.js';
 import { plainValues } from '../model/users.js';
-import { ownKeys } from './layout.js';
+import { ownKeys, timersTable } from './layout.js';
 
 /** The code of an AppError that only operators get. */
 export const forbiddenCode = 'rxraft/forbidden';
@@ -42,6 +42,11 @@ export class Secrets {
 
   hasTable(name: string): boolean {
     return this.prefixIn(withPrefix(`${name}/`)) !== undefined;
+  }
+
+  /** The names of the secret tables, with that of the timers. */
+  tables(): string[] {
+    return withTimers([...new Set([...this.declared, ...this.stored()])]);
   }
 
   /** The parts of these ranges that are not secret, in the same order. */
@@ -80,6 +85,10 @@ export class Secrets {
     this.isCurrent = true;
     return (this.lastStored = decodeNames(record && valueOf(record)));
   }
+}
+
+export function withTimers(secretTables: readonly string[]): string[] {
+  return secretTables.length === 0 ? [] : [...secretTables, timersTable];
 }
 
 function decodeNames(value: Uint8Array | null): string[] {

@@ -14,6 +14,7 @@ import type { ClientFlags } from '../client-commands.js';
 import { tlsOf } from '../client-commands.js';
 import { readAll } from '../input.js';
 import { readLines } from '../lines.js';
+import type { Selection } from '../selection.js';
 
 const replySchema = v.object({
   result: v.optional(v.unknown()),
@@ -28,7 +29,7 @@ const replySchema = v.object({
   ),
 });
 
-const reads: readonly AdminRequest['type'][] = ['tables', 'schema', 'get', 'list', 'export'];
+const reads: readonly AdminRequest['type'][] = ['tables', 'secretTables', 'schema', 'get', 'list'];
 
 /** What a node answers to a request of a later release. */
 const unknownType = /^the request is invalid: Invalid type: Expected \("tables" /;
@@ -73,9 +74,13 @@ export class AdminClient {
   }
 
   /** Only one node has the revision, so it can move to another one only before the first page. */
-  async *export(prefix: string): AsyncGenerator<ExportedRows> {
+  async *export(selection: Selection): AsyncGenerator<ExportedRows> {
+    const request: AdminRequest =
+      typeof selection === 'string'
+        ? { type: 'export', prefix: selection }
+        : { type: 'exportTables', tables: selection };
     const { first, pages } = await this.onAnyNode(false, async (leftMs) => {
-      const all = pagesOf(await this.post({ type: 'export', prefix }, leftMs), this.timeoutMs);
+      const all = pagesOf(await this.post(request, leftMs), this.timeoutMs);
       return { first: (await all.next()).value as ExportedRows, pages: all };
     });
     yield first;

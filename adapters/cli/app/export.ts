@@ -4,39 +4,33 @@ import { timersTable } from '../../app/data/layout.js';
 import { AppError } from '../../app/wire/errors.js';
 import { isStandardOutput } from '../../server/output-file.js';
 import { writeExport } from '../export-output.js';
-import { InputError, UsageError } from '../input.js';
+import { InputError } from '../input.js';
 import type { PastFlags } from '../past/flags.js';
 import { printNote } from '../past/flags.js';
 import { isFileName, requireOutside } from '../past/output-path.js';
+import { ExportedSecrets } from '../secret-tables.js';
+import type { SelectionFlags } from '../selection.js';
+import { prefixesOf, selectionOf } from '../selection.js';
 import type { RecordReader } from './reader.js';
 import { faultLine, lineOf, recordCount } from './text.js';
 
 const maxNamedFaults = 20;
 
-interface ExportFlags extends PastFlags {
-  readonly prefix?: string;
-}
-
-/** Reads `[table] [file]`. With a prefix, a single word is a file. */
 export async function exportRecords(
   records: RecordReader,
-  [first, second]: readonly [string, string | undefined],
-  flags: ExportFlags,
+  words: readonly [string, string | undefined],
+  flags: PastFlags & SelectionFlags,
 ): Promise<void> {
-  const hasTable =
-    second !== undefined ||
-    first.endsWith('/') ||
-    (flags.prefix === undefined && (await isTable(records, first, flags)));
-  const file = hasTable ? (second ?? '-') : first;
-  if (hasTable && flags.prefix !== undefined) {
-    throw new UsageError('give a table or --prefix TABLE/KEY, and write a file as ./NAME');
-  }
+  const { selection, file } = await selectionOf(words, flags, (word) =>
+    isTable(records, word, flags),
+  );
   await requireOutside(file, flags.from);
-  const prefix = hasTable ? first.replace(/\/?$/, '/') : (flags.prefix ?? '');
+  const secrets = new ExportedSecrets(await records.secretTables());
   const seen = { done: 0, total: 0, revision: 0, faults: 0 };
   const named: string[] = [];
   async function* pieces(): AsyncGenerator<string> {
-    for await (const { rows, total, revision } of records.export(prefix)) {
+    for await (const { rows, total, revision } of records.export(selection)) {
+      for (const { table } of rows) secrets.add(table);
       yield rows.map(lineOf).join('');
       const bad = rows.filter(({ fault }) => fault !== null);
       named.push(...bad.slice(0, maxNamedFaults - named.length).map(faultLine));
@@ -46,17 +40,17 @@ export async function exportRecords(
   }
   const progress = (): string =>
     `${seen.done.toLocaleString('en-US')} of ${recordCount(seen.total)}`;
-  await writeExport(pieces(), file, progress).catch((error: unknown) => {
+  await writeExport(pieces(), file, progress, secrets).catch((error: unknown) => {
     const { cause } = error as Error;
     if (!(cause instanceof AppError) || cause.code !== adminCodes.missing) throw error;
     throw new InputError(cause.message, { cause });
   });
   const target = isStandardOutput(file) ? '' : ` to ${file}`;
-  const scope = prefix === '' ? ' of all tables' : '';
+  const scope = selection === '' ? ' of all tables' : '';
   process.stderr.write(
     `Exported ${recordCount(seen.done)}${scope} at revision ${seen.revision}${target}.\n`,
   );
-  if (seen.done > 0 && prefix.startsWith(`${timersTable}/`)) {
+  if (seen.done > 0 && prefixesOf(selection).some((each) => each.startsWith(`${timersTable}/`))) {
     printNote('An import would refuse timers: schedule them with a command of your app.');
   }
   if (seen.faults === 0) return;

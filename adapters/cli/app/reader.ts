@@ -1,6 +1,9 @@
 /** What the commands need to read the records of an app, from a cluster or from past data. */
+import { adminCodes } from '../../app/admin/errors.js';
 import type { ExportedRows, ListOptions, Row, Rows, TableSummary } from '../../app/admin/reads.js';
+import { AppError } from '../../app/wire/errors.js';
 import type { ClientFlags } from '../client-commands.js';
+import type { Selection } from '../selection.js';
 import { AdminClient } from './admin-client.js';
 import type { Place } from './text.js';
 
@@ -9,8 +12,10 @@ export interface RecordReader {
   tables(): Promise<readonly TableSummary[]>;
   get(place: Place): Promise<Row | null>;
   list(prefix: string, options: ListOptions): Promise<Rows>;
-  /** The records of one revision in the order of their keys, and then an empty page. */
-  export(prefix: string): AsyncIterable<ExportedRows>;
+  /** The records of one revision, each table in the order of its keys, and then an empty page. */
+  export(selection: Selection): AsyncIterable<ExportedRows>;
+  /** Those that an export can contain. Null: the node is too old to name them. */
+  secretTables(): Promise<readonly string[] | null>;
 }
 
 export interface ReadFlags extends ClientFlags {
@@ -26,6 +31,11 @@ export function liveRecords(
     tables: () => client.ask({ type: 'tables' }),
     get: ({ table, key }) => client.ask({ type: 'get', table, key, consistency }),
     list: (prefix, options) => client.ask({ ...options, type: 'list', prefix, consistency }),
-    export: (prefix) => client.export(prefix),
+    export: (selection) => client.export(selection),
+    secretTables: () =>
+      client.ask({ type: 'secretTables' }).catch((error: unknown) => {
+        if (error instanceof AppError && error.code === adminCodes.oldLeader) return null;
+        throw error;
+      }),
   };
 }

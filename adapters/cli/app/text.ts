@@ -80,6 +80,14 @@ export function faultLine(row: Row): string {
 }
 
 /** A line of an export. */
-export function lineOf({ table, key, record }: Place & Pick<Row, 'record'>): string {
-  return `{"table":${recordText(table)},"key":${recordText(key)},"record":${record}}\n`;
+export function lineOf(row: Place & Pick<Row, 'record'>): string {
+  return `{${fieldsOf(row)}}\n`;
+}
+
+export function deletedLineOf(row: Place & Pick<Row, 'record'>, revision: number): string {
+  return `{${fieldsOf(row)},"deletedAt":${revision}}\n`;
+}
+
+function fieldsOf({ table, key, record }: Place & Pick<Row, 'record'>): string {
+  return `"table":${recordText(table)},"key":${recordText(key)},"record":${record}`;
 }

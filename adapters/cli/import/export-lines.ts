@@ -13,7 +13,13 @@ const form =
   'rxraft import TABLE FILE --key COLUMN';
 const text = v.string('give a text in quotes');
 const lineSchema = v.strictObject(
-  { table: v.optional(text), key: text, record: v.unknown() },
+  {
+    table: v.optional(text),
+    key: text,
+    record: v.unknown(),
+    // `export --deleted` writes it.
+    deletedAt: v.optional(v.number(form)),
+  },
   form,
 );
 

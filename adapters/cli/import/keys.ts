@@ -34,6 +34,8 @@ const rowSchema = v.strictObject(
     expiresAt: v.nullish(v.pipe(v.number(time), v.minValue(1e11, time))),
     // `list --json` prints it.
     revision: v.optional(v.unknown()),
+    // `export --deleted` writes it.
+    deletedAt: v.optional(v.number(form)),
   },
   form,
 );

@@ -10,6 +10,7 @@ import { withProgress } from '../progress.js';
 
 export interface PastFlags {
   readonly from?: string;
+  readonly since?: Moment;
   readonly at?: Moment;
 }
 
@@ -18,7 +19,7 @@ export const atHelp = 'a revision, or a time such as 2027-03-01T14:01Z (default:
 
 const timeForm = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(:\d\d(?:\.\d+)?)? ?(Z|[+-]\d\d(?::?\d\d)?)?$/;
 
-/** Parses `--at`. Throws the InvalidArgumentError that commander prints. */
+/** Parses `--at` and `--since`. Throws the InvalidArgumentError that commander prints. */
 export function parseMoment(text: string): Moment {
   if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return { revision: Number(text) };
   const [, day, minute = '', seconds = ':00', zone] = timeForm.exec(text.toUpperCase()) ?? [];

@@ -1,32 +1,30 @@
-/** The command `history`: prints the versions of one key or record. */
+/** The command `history`: prints the versions of one key or record, or the changes of many. */
 import type { Command } from 'commander';
-import { recordText } from '../../app/admin/record-text.js';
-import { timersTable } from '../../app/data/layout.js';
-import { plainValues } from '../../app/model/users.js';
-import type { Version } from '../../archive/index.js';
-import { printable } from '../../codec/text.js';
-import { toKey } from '../../store/index.js';
+import type { ChangeReader, PastOptions, Version } from '../../archive/index.js';
+import { counted, printable } from '../../codec/text.js';
+import type { Key, Store } from '../../store/index.js';
+import { areKeysOfApp, onlyKey, toBytes, toKey, withPrefix } from '../../store/index.js';
 import { rawHelp } from '../app/find-app.js';
-import { InputError, keyOf } from '../input.js';
-import { jsonBytes, toJson, toText } from '../json.js';
+import { InputError, keyOf, UsageError } from '../input.js';
 import { writeOutput } from '../output.js';
 import type { PastFlags } from './flags.js';
 import { atHelp, fromHelp, parseMoment, parseSource, printNote, whileReading } from './flags.js';
+import type { LineFlags } from './history-lines.js';
+import { historyLine, isKeyOfRecord } from './history-lines.js';
 
-interface HistoryFlags extends PastFlags {
+interface HistoryFlags extends PastFlags, LineFlags {
   readonly from: string;
-  readonly json?: true;
-  readonly raw?: true;
-  readonly hex?: true;
+  readonly prefix?: string;
 }
-
-type Written = Extract<Version, { readonly type: 'version' }>;
 
 /** Ends the replay, as in `rxraft history … | head`. */
 class OutputClosed extends Error {}
 
 const help = `
 Each line has the time, the revision and the value.
+For a table or a prefix, it also has the key:
+  $ rxraft history members/ --from /backup/shop --since 2027-03-01T14:00Z
+
 To read the data just before a change, give its
 revision minus 1 as --at to get or export.
 `;
@@ -34,71 +32,107 @@ revision minus 1 as --at to get or export.
 export function addHistoryCommand(program: Command): void {
   program
     .command('history')
-    .description('Print each version of a key or record, oldest first.')
-    .argument('<key>', 'of an app: TABLE/KEY')
+    .description('Print each change of a key, record or table, oldest first.')
+    .argument('[key]', 'of an app: TABLE/KEY, or TABLE/ for all its records')
     .requiredOption('--from <path>', fromHelp, parseSource)
+    .option('--since <moment>', 'only the changes after this revision or time', parseMoment)
     .option('--at <moment>', `end at ${atHelp}`, parseMoment)
+    .option('--prefix <text>', 'all keys that begin with this')
     .option('--json', 'print a line of JSON for each')
     .option('--raw', rawHelp)
     .option('--hex', 'the key is given in hexadecimal')
     .addHelpText('after', help)
-    .action(printHistory);
+    .action((name: string | undefined, flags: HistoryFlags) =>
+      printHistory(name, flags).catch((error: unknown) => {
+        if (!(error instanceof OutputClosed)) throw error;
+      }),
+    );
 }
 
-async function printHistory(name: string, flags: HistoryFlags): Promise<void> {
+async function printHistory(name: string | undefined, flags: HistoryFlags): Promise<void> {
+  const text = name ?? flags.prefix;
+  if (text === undefined || (name !== undefined && flags.prefix !== undefined)) {
+    throw new UsageError('give either a key, a table as TABLE/, or --prefix');
+  }
+  const key = toKey(keyOf(text, flags.hex === true));
+  if (name === undefined || flags.since !== undefined) return printChanges(key, flags);
+  // `TABLE/` is also the name of the record with the empty key, which comes first.
+  const mayBeTable = !flags.hex && key.endsWith('/');
+  if (await printVersions(key, mayBeTable, flags)) return;
+  if (!mayBeTable) throw notFound(key);
+  await printChanges(key, flags);
+}
+
+/** False: the key has no version. */
+async function printVersions(key: Key, mayBeTable: boolean, flags: HistoryFlags): Promise<boolean> {
   const { from, at } = flags;
-  const key = keyOf(name, flags.hex === true);
   const { describePoint, readVersions } = await import('../../archive/index.js');
-  const seen = { versions: 0, faults: 0 };
-  const print = async (version: Version): Promise<void> => {
+  const seen = { versions: 0, faults: 0, isApp: false };
+  const onVersion = async (version: Version): Promise<void> => {
     if (version.type === 'gap') {
       if (version.isFault) seen.faults += 1;
       return printNote(`Warning: versions may be missing here: ${version.text}`);
     }
     seen.versions += 1;
-    const isRecord = version.isApp && !flags.raw && !flags.hex && isPathOfRecord(name);
-    const line = flags.json ? jsonLine(version, isRecord) : textLine(version, isRecord);
-    if (!(await writeOutput(`${line}\n`))) throw new OutputClosed();
+    seen.isApp = version.isApp;
+    await print(historyLine({ ...version, key, showsKey: false }, flags));
   };
-  try {
-    const point = await whileReading(
-      (options) => readVersions(from, toKey(key), { ...options, at }, print),
-      process.stderr.isTTY && !process.stdout.isTTY,
-    );
+  const point = await reading((options) =>
+    readVersions(from, key, { ...options, at }, onVersion),
+  ).catch((error: unknown) => {
+    if (error instanceof OutputClosed && seen.faults > 0) return null;
+    throw error;
+  });
+  if (point !== null && (seen.versions > 0 || !mayBeTable)) {
     printNote(`Read ${from} up to ${describePoint(point)}.`);
-  } catch (error) {
-    if (!(error instanceof OutputClosed)) throw error;
   }
   if (seen.faults > 0) {
     throw new InputError(`${from} has missing or damaged files: see rxraft verify`);
   }
-  if (seen.versions === 0) {
-    throw new InputError(`${printable(key)}: not found at any moment that was read`);
+  if (mayBeTable && seen.isApp) {
+    printNote('Warning: this is one record. For all that begin with this text, give --prefix.');
   }
+  return seen.versions > 0;
 }
 
-/** Not all keys of rxraft itself have a record as their value. */
-function isPathOfRecord(name: string): boolean {
-  return !name.startsWith('$') || name.startsWith(`${timersTable}/`);
+async function printChanges(start: Key, flags: HistoryFlags): Promise<void> {
+  const { from, since, at } = flags;
+  const { describeChanges, withChanges } = await import('../../archive/index.js');
+  const isPrefix = ({ keys }: Store): boolean =>
+    flags.prefix !== undefined || (!flags.hex && start.endsWith('/') && areKeysOfApp(keys));
+  let count = 0;
+  const reader: ChangeReader = {
+    isWanted: (key) => key.startsWith(start),
+    onWrites: (writes, store) => {
+      const [isApp, showsKey] = [areKeysOfApp(store.keys), isPrefix(store)];
+      // Each command of an app changes keys of rxraft.
+      const showsAll = !isApp || start !== '' || (flags.raw ?? flags.hex);
+      const lines = writes.flatMap(({ point, changes }) =>
+        changes
+          .filter(({ key }) => (showsKey ? showsAll || isKeyOfRecord(key) : key === start))
+          .map(({ key, value }) => historyLine({ key, showsKey, point, value, isApp }, flags)),
+      );
+      count += lines.length;
+      return print(lines.join(''));
+    },
+  };
+  await reading((options) =>
+    withChanges(from, { ...options, since, at }, reader, async (span) => {
+      const range = isPrefix(span.store) ? withPrefix(start) : onlyKey(start);
+      printNote(`Read ${from} ${describeChanges(span)}: ${counted(count, 'change')}.`);
+      if (count === 0 && span.store.keys.count(range) === 0) throw notFound(start);
+    }),
+  );
 }
 
-function textLine(version: Written, isRecord: boolean): string {
-  const { point, value, isFromBase } = version;
-  const start = `${timeOf(version) ?? (isFromBase ? 'earlier' : 'unknown')}\t${point.revision}`;
-  if (value === null) return `${start}\tdeleted`;
-  const text = isRecord ? recordText(plainValues.decode(value)) : toText(jsonBytes.decode(value));
-  return `${start}\t${text === 'deleted' ? toJson(text) : text}`;
+function reading<T>(read: (options: PastOptions) => Promise<T>): Promise<T> {
+  return whileReading(read, process.stderr.isTTY && !process.stdout.isTTY);
 }
 
-function jsonLine(version: Written, isRecord: boolean): string {
-  const { point, value } = version;
-  const start = `"time":${toJson(timeOf(version))},"revision":${point.revision}`;
-  if (value === null) return `{${start},"deleted":true}`;
-  return isRecord
-    ? `{${start},"record":${recordText(plainValues.decode(value))}}`
-    : `{${start},"value":${toJson(jsonBytes.decode(value))}}`;
+async function print(lines: string): Promise<void> {
+  if (lines !== '' && !(await writeOutput(lines))) throw new OutputClosed();
 }
 
-function timeOf({ point: { time }, isFromBase }: Written): string | null {
-  return isFromBase || time === null ? null : new Date(time).toISOString();
+function notFound(key: Key): InputError {
+  return new InputError(`${printable(toBytes(key))}: not found at any moment that was read`);
 }

@@ -24,7 +24,8 @@ export interface ReaderFlags extends KeyFlags, PastFlags {
 
 interface Work<T> {
   app(records: RecordReader): Promise<T>;
-  store(keys: KeyReader): Promise<T>;
+  /** With `--raw`, the keys may be those of an app, and so of its secret tables. */
+  store(keys: KeyReader, secretTables: RecordReader['secretTables']): Promise<T>;
 }
 
 const expiriesPerStep = 1000;
@@ -34,18 +35,27 @@ export async function withReader<T>(flags: ReaderFlags, work: Work<T>): Promise<
   const { from, at } = flags;
   if (from === undefined) {
     if (await isApp(flags)) return work.app(liveRecords(flags));
-    return withStore(flags, (store) => work.store(store));
+    return withStore(flags, (store) => work.store(store, () => liveSecretTables(flags)));
   }
   const { PastRecords } = await import('./records.js');
   return withPastOf(from, { at }, async (past, signal) => {
     const { store, point } = past;
-    if (past.isApp && !flags.raw && !flags.hex) {
-      return work.app(new PastRecords(store.keys, point.revision, signal));
-    }
+    const records = (): RecordReader => new PastRecords(store.keys, point.revision, signal);
+    if (past.isApp && !flags.raw && !flags.hex) return work.app(records());
     const time = at !== undefined && 'time' in at ? at.time : point.time;
     if (time !== null) await expireUntil(time, store, signal);
-    return work.store(pastKeys(past, signal));
+    return work.store(pastKeys(past, signal), async () =>
+      past.isApp ? records().secretTables() : [],
+    );
   });
+}
+
+async function liveSecretTables({
+  raw,
+  hex,
+  ...flags
+}: ReaderFlags): Promise<readonly string[] | null> {
+  return (raw ?? hex) && (await isApp(flags)) ? liveRecords(flags).secretTables() : [];
 }
 
 /** The log has the removal of a key only some time after its deadline. */

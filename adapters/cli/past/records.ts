@@ -9,11 +9,22 @@ import { recordText } from '../../app/admin/record-text.js';
 import { decodeRecord } from '../../app/data/app-state.js';
 import type { MigrationProgress } from '../../app/data/indexes.js';
 import { keyOfText, ownKeys, textOfKey, timersTable } from '../../app/data/layout.js';
+import { withTimers } from '../../app/data/secrets.js';
 import { AppError } from '../../app/wire/errors.js';
 import type { Range, Records, StoredRecord } from '../../store/index.js';
-import { allKeys, intersect, keyAfter, keyOf, revisionOf, withPrefix } from '../../store/index.js';
+import {
+  allKeys,
+  areKeysOfApp,
+  intersect,
+  keyAfter,
+  keyOf,
+  revisionOf,
+  withPrefix,
+} from '../../store/index.js';
 import type { RecordReader } from '../app/reader.js';
 import type { Place } from '../app/text.js';
+import type { Selection } from '../selection.js';
+import { prefixesOf } from '../selection.js';
 import { printNote } from './flags.js';
 
 const page = { rows: 500, bytes: 256 << 10 };
@@ -55,15 +66,22 @@ export class PastRecords implements RecordReader {
     return { rows: await this.firstRows(range, options), total: this.keys.count(range) };
   }
 
-  async *export(prefix: string): AsyncGenerator<ExportedRows> {
-    const range = this.rangeOf(prefix);
-    const total = this.keys.count(range);
-    let last: Row | undefined;
-    do {
-      const rows = await this.firstRows(range, { after: last && `${last.table}/${last.key}` });
-      yield { rows, total, revision: this.revision };
-      last = rows.at(-1);
-    } while (last !== undefined);
+  async *export(selection: Selection): AsyncGenerator<ExportedRows> {
+    const { revision } = this;
+    const ranges = prefixesOf(selection).map((prefix) => this.rangeOf(prefix));
+    const total = ranges.reduce((sum, range) => sum + this.keys.count(range), 0);
+    for (const range of ranges) {
+      for (let rows = await this.firstRows(range, {}); rows.length > 0;) {
+        yield { rows, total, revision };
+        const { table, key } = rows.at(-1) as Row;
+        rows = await this.firstRows(range, { after: `${table}/${key}` });
+      }
+    }
+    yield { rows: [], total, revision };
+  }
+
+  async secretTables(): Promise<string[]> {
+    return secretTablesIn(this.keys, this.names());
   }
 
   private async firstRows(range: Range, options: ListOptions): Promise<Row[]> {
@@ -118,7 +136,14 @@ export class PastRecords implements RecordReader {
   }
 }
 
-function rowOf(stored: StoredRecord): Row {
+/** Data of 0.4 has the tables of a login, but no list of secret tables. So those count by name. */
+export function secretTablesIn(keys: Records, tables: Iterable<string>): string[] {
+  if (!areKeysOfApp(keys)) return [];
+  const stored = decodeRecord(keys.get(ownKeys.secrets)) as string[] | undefined;
+  return withTimers(stored ?? [...tables].filter((name) => name.startsWith('auth.')));
+}
+
+export function rowOf(stored: StoredRecord): Row {
   const path = textOfKey(keyOf(stored));
   const table = path.slice(0, path.indexOf('/'));
   return {

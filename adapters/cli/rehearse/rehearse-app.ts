@@ -23,6 +23,7 @@ import { InputError } from '../input.js';
 import { exitCodes } from '../output.js';
 import { printNote, withPastOf } from '../past/flags.js';
 import { withProgress } from '../progress.js';
+import { ExportedSecrets } from '../secret-tables.js';
 import { loadApp } from './load-app.js';
 import { formatMigration, objectionsTo } from './report.js';
 
@@ -119,6 +120,7 @@ async function exportTable(state: AppState, name: string, signal: AbortSignal): 
     throw new InputError(`nothing is exported, because ${name} does not have the app's shape`);
   }
   const rest = { ...withPrefix(table.prefix) };
+  const secrets = new ExportedSecrets(state.secrets.tables());
   let count = 0;
   function* pieces(): Generator<string> {
     for (;;) {
@@ -130,9 +132,10 @@ async function exportTable(state: AppState, name: string, signal: AbortSignal): 
         count += 1;
       }
       if (piece === '') return;
+      secrets.add(name);
       yield piece;
     }
   }
-  await writeExport(interruptibly(pieces(), signal), '-', () => recordCount(count));
+  await writeExport(interruptibly(pieces(), signal), '-', () => recordCount(count), secrets);
   printNote(`Exported ${recordCount(count)} of ${name}.`);
 }

@@ -11,6 +11,9 @@ import { requireOutside } from '../past/output-path.js';
 import type { ReaderFlags } from '../past/readers.js';
 import { withReader } from '../past/readers.js';
 import { withProgress } from '../progress.js';
+import { ExportedSecrets } from '../secret-tables.js';
+import type { Selection, SelectionFlags } from '../selection.js';
+import { noTables, prefixesOf } from '../selection.js';
 import type { KeyReader } from '../store.js';
 import { jsonKey, keyCount, pagesOf } from '../store.js';
 import type { Cell, Database } from './database.js';
@@ -20,19 +23,25 @@ import { cellOf, Tables } from './tables.js';
 export async function exportSqlite(
   file: string,
   [table, ...rest]: readonly string[],
-  flags: ReaderFlags & { readonly prefix?: string },
+  flags: ReaderFlags & SelectionFlags,
 ): Promise<void> {
-  if (rest.length > 0 || (table !== undefined && flags.prefix !== undefined)) {
-    throw new UsageError('with --sqlite, give at most one table, or --prefix');
+  if (rest.length > 0 || (table !== undefined && (flags.prefix ?? flags.tables) !== undefined)) {
+    throw new UsageError('with --sqlite, give at most one table, or --prefix, or --tables A,B');
   }
   requireNewDatabase(file);
   await requireOutside(file, flags.from);
   const prefix = table?.replace(/\/?$/, '/') ?? flags.prefix ?? '';
   await withReader(flags, {
-    app: (records) => save(file, (database) => copyRecords(records, prefix, database)),
-    store: (store) => {
-      if (table !== undefined) throw new UsageError('these are keys, not tables: use --prefix');
-      return save(file, (database) => copyKeys(store, jsonKey(prefix, flags), database));
+    app: async (records) => {
+      const secrets = new ExportedSecrets(await records.secretTables());
+      const selection = flags.tables ?? prefix;
+      await save(file, secrets, (database) => copyRecords(records, selection, database, secrets));
+    },
+    store: async (store, secretTables) => {
+      if ((table ?? flags.tables) !== undefined) throw new UsageError(noTables);
+      const secrets = new ExportedSecrets(await secretTables());
+      const start = jsonKey(prefix, flags);
+      await save(file, secrets, (database) => copyKeys(store, start, database, secrets));
     },
   });
 }
@@ -40,6 +49,7 @@ export async function exportSqlite(
 /** After each page, `copy` yields what it has written so far, such as `500 keys`. */
 async function save(
   file: string,
+  secrets: ExportedSecrets,
   copy: (database: Database) => AsyncIterable<string>,
 ): Promise<void> {
   let written = 'nothing';
@@ -51,24 +61,29 @@ async function save(
   } catch (cause) {
     throw new Error(`the export to ${file} has failed: ${errorMessage(cause)}`, { cause });
   }
+  secrets.warn();
   printNote(`Exported ${written} to ${file}.`);
 }
 
 async function* copyRecords(
   records: RecordReader,
-  prefix: string,
+  selection: Selection,
   database: Database,
+  secrets: ExportedSecrets,
 ): AsyncGenerator<string> {
   const tables = new Tables(database, printNote);
   // Creates the empty tables, too.
   for (const { name, isLocked } of await records.tables()) {
-    if (!`${name}/`.startsWith(prefix) && !prefix.startsWith(`${name}/`)) continue;
+    const isSelected = (prefix: string): boolean =>
+      `${name}/`.startsWith(prefix) || prefix.startsWith(`${name}/`);
+    if (!prefixesOf(selection).some(isSelected)) continue;
     if (isLocked) printNote(`Warning: only an admin can export the secret table ${toText(name)}.`);
     else tables.table(name);
   }
   let done = 0;
-  for await (const { rows, revision } of records.export(prefix)) {
+  for await (const { rows, revision } of records.export(selection)) {
     for (const { table, key, record } of rows) {
+      secrets.add(table);
       tables.table(table).insert(key, fromTagged(JSON.parse(record)));
     }
     done += rows.length;
@@ -80,12 +95,14 @@ async function* copyKeys(
   store: KeyReader,
   prefix: JsonBytes,
   database: Database,
+  secrets: ExportedSecrets,
 ): AsyncGenerator<string> {
   database.exec('create table keys (key text primary key, value, revision integer, expiresAt)');
   const insert = database.prepare('insert into keys values (?, ?, ?, ?)');
   let done = 0;
   for await (const entries of pagesOf(store, { prefix })) {
     for (const { key, value, revision, expiresAt } of entries) {
+      secrets.addKey(key);
       insert.run(textOrBlob(key), textOrBlob(value), revision, timeCell(expiresAt));
     }
     done += entries.length;

@@ -1,0 +1,172 @@
+/**
+ * `export --deleted`: writes each deleted record or key as it was just before its deletion. The
+ * lines wait in a spool, so a damaged file or a migration stops the export before its first line.
+ */
+import { keyOfText, ownKeys, timersTable } from '../../app/data/layout.js';
+import type { ChangeReader, Point, Write } from '../../archive/index.js';
+import { describeChanges, withChanges, withPast } from '../../archive/index.js';
+import { counted, printable } from '../../codec/text.js';
+import type { Key, Store, StoredRecord } from '../../store/index.js';
+import {
+  areKeysOfApp,
+  keyBytesOf,
+  toBytes,
+  toKey,
+  valueOf,
+  withPrefix,
+} from '../../store/index.js';
+import { deletedLineOf } from '../app/text.js';
+import { writeExport } from '../export-output.js';
+import { InputError, keyOf, UsageError } from '../input.js';
+import { jsonBytes, toJson } from '../json.js';
+import { ExportedSecrets } from '../secret-tables.js';
+import type { SelectionFlags } from '../selection.js';
+import { noTables, prefixesOf, selectionOf } from '../selection.js';
+import type { PastFlags } from './flags.js';
+import { printNote, whileReading } from './flags.js';
+import { isFileName, requireOutside } from './output-path.js';
+import { rowOf, secretTablesIn } from './records.js';
+import { DeletedShapes } from './shapes.js';
+import type { Spool } from './spool.js';
+import { withSpool } from './spool.js';
+
+interface DeletedFlags extends PastFlags, SelectionFlags {
+  readonly raw?: true;
+  readonly hex?: true;
+}
+
+export async function exportDeleted(
+  from: string,
+  words: readonly [string, string | undefined],
+  flags: DeletedFlags,
+): Promise<void> {
+  const { since, at, prefix, hex } = flags;
+  const { selection, file } = await selectionOf(words, flags, (word) => !isFileName(word));
+  await requireOutside(file, from);
+  const prefixes = prefixesOf(selection).map((text) =>
+    hex && prefix !== undefined ? toKey(keyOf(text, true)) : keyOfText(text),
+  );
+  const namesTables = selection !== (prefix ?? '');
+  const isRaw = flags.raw ?? hex ?? false;
+  await whileReading((options, endProgress) =>
+    withSpool(prefixes.length, async (spool) => {
+      const deletions = new Deletions({ prefixes, namesTables, isRaw }, spool);
+      const read = await withChanges(from, { ...options, since, at }, deletions, async (span) => {
+        deletions.requireTables(span.store);
+        const isNewest = at === undefined || !areKeysOfApp(span.store.keys);
+        return { span, secrets: isNewest ? deletions.checkWith(span.store) : null };
+      });
+      const secrets =
+        read.secrets ??
+        (await withPast(from, options, async ({ store }) => deletions.checkWith(store)));
+      await endProgress();
+      printNote(`Read ${from} ${describeChanges(read.span)}.`);
+      const summary = counted(deletions.count, 'deletion');
+      await writeExport(spool.read(options.signal), file, () => summary, secrets);
+      printNote(`Exported ${summary}.`);
+    }),
+  );
+}
+
+interface Wanted {
+  /** In the order of the export. */
+  readonly prefixes: readonly Key[];
+  readonly namesTables: boolean;
+  readonly isRaw: boolean;
+}
+
+class Deletions implements ChangeReader {
+  count = 0;
+  private readonly shapes = new DeletedShapes();
+  /** Of an app: the tables of the lines, and the tables in which a wanted record has changed. */
+  private readonly exported = new Set<string>();
+  private readonly changed = new Set<string>();
+
+  constructor(
+    private readonly wanted: Wanted,
+    private readonly spool: Spool,
+  ) {}
+
+  begin({ keys }: Store): void {
+    if (areKeysOfApp(keys)) this.shapes.begin(keys);
+  }
+
+  isWanted(key: Key): boolean {
+    return key.startsWith(ownKeys.migrations) || this.groupOf(key) >= 0;
+  }
+
+  async onWrites(writes: readonly Write[], store: Store): Promise<void> {
+    const isApp = areKeysOfApp(store.keys);
+    for (const { point, changes } of writes) {
+      for (const { key, old, value } of changes) {
+        const group = this.groupOf(key);
+        if (isApp) this.changed.add(tableOf(key));
+        if (group < 0 || old === null || value !== null) continue;
+        const line =
+          isApp && !this.wanted.isRaw
+            ? this.recordLine(key, old, point)
+            : keyLine(old, point, store);
+        if (line === null) continue;
+        if (isApp) this.exported.add(tableOf(key));
+        this.count += 1;
+        this.spool.add(group, line);
+      }
+      if (isApp) for (const change of changes) this.shapes.follow(change);
+    }
+    await this.spool.makeRoom();
+  }
+
+  /** A misspelt table must not look like one without deletions. */
+  requireTables({ keys }: Store): void {
+    const { prefixes, namesTables, isRaw } = this.wanted;
+    if (isRaw || !areKeysOfApp(keys)) {
+      if (namesTables) throw new UsageError(`${noTables}, and write a file as ./NAME`);
+      return;
+    }
+    for (const table of prefixes.filter((prefix) => prefix.includes('/')).map(tableOf)) {
+      const hasRecords = this.changed.has(table) || keys.count(withPrefix(`${table}/`)) > 0;
+      if (table === timersTable || (hasRecords && !table.startsWith('$'))) continue;
+      throw new InputError(
+        `there is no table ${printable(toBytes(table))} with records between these moments: ` +
+          'check the name with rxraft tables',
+      );
+    }
+  }
+
+  /** Takes the newest data, because a table can be migrated or made secret after `--at`. */
+  checkWith({ keys }: Store): ExportedSecrets {
+    this.shapes.requireCurrent(keys);
+    const secrets = new ExportedSecrets(secretTablesIn(keys, this.exported));
+    for (const table of this.exported) secrets.add(table);
+    return secrets;
+  }
+
+  private groupOf(key: Key): number {
+    return this.wanted.prefixes.findIndex((prefix) => key.startsWith(prefix));
+  }
+
+  /** Null: it is a key of rxraft. As in any export, timers count only if they are named. */
+  private recordLine(key: Key, old: StoredRecord, { revision }: Point): string | null {
+    const prefix = this.wanted.prefixes[this.groupOf(key)];
+    if (key.startsWith('$') && !prefix?.startsWith(`${timersTable}/`)) return null;
+    const row = rowOf(old);
+    this.shapes.add(row, revision);
+    return deletedLineOf(row, revision);
+  }
+}
+
+function tableOf(key: Key): string {
+  return key.slice(0, Math.max(key.indexOf('/'), 0));
+}
+
+/** A key whose lease has ended expires with it, so that an import does not bring it back. */
+function keyLine(old: StoredRecord, { revision, time }: Point, { keyspace }: Store): string {
+  const deadline = keyspace.deadlineOf(old);
+  const entry = {
+    key: jsonBytes.decode(keyBytesOf(old)),
+    value: jsonBytes.decode(valueOf(old)),
+    expiresAt: deadline < 0 ? (time ?? Date.now()) : deadline || undefined,
+    deletedAt: revision,
+  };
+  return `${toJson(entry)}\n`;
+}

@@ -1,0 +1,66 @@
+/** The lines of `history`, as text or as JSON. */
+import { recordText } from '../../app/admin/record-text.js';
+import { textOfKey, timersTable } from '../../app/data/layout.js';
+import { plainValues } from '../../app/model/users.js';
+import type { Point } from '../../archive/index.js';
+import type { Key } from '../../store/index.js';
+import { toBytes } from '../../store/index.js';
+import { jsonBytes, toJson, toText } from '../json.js';
+
+export interface LineFlags {
+  readonly json?: true;
+  readonly raw?: true;
+  readonly hex?: true;
+}
+
+export interface Written {
+  readonly key: Key;
+  /** False: all lines have the same key, so they leave it out. */
+  readonly showsKey: boolean;
+  readonly point: Point;
+  /** Null: the key was deleted. */
+  readonly value: Uint8Array | null;
+  readonly isApp: boolean;
+  readonly isFromBase?: boolean;
+}
+
+export function historyLine(written: Written, flags: LineFlags): string {
+  const isRecord = written.isApp && !flags.raw && !flags.hex && isKeyOfRecord(written.key);
+  return `${flags.json ? jsonLine(written, isRecord) : textLine(written, isRecord)}\n`;
+}
+
+/** Not all keys of rxraft itself have a record as their value. */
+export function isKeyOfRecord(key: Key): boolean {
+  return !key.startsWith('$') || key.startsWith(`${timersTable}/`);
+}
+
+function textLine(written: Written, isRecord: boolean): string {
+  const { key, showsKey, point, value, isFromBase } = written;
+  const cells = [timeOf(written) ?? (isFromBase ? 'earlier' : 'unknown'), point.revision];
+  if (showsKey) cells.push(toText(isRecord ? textOfKey(key) : jsonBytes.decode(toBytes(key))));
+  if (value === null) return [...cells, 'deleted'].join('\t');
+  const text = isRecord ? recordText(plainValues.decode(value)) : toText(jsonBytes.decode(value));
+  return [...cells, text === 'deleted' ? toJson(text) : text].join('\t');
+}
+
+function jsonLine(written: Written, isRecord: boolean): string {
+  const { key, showsKey, point, value } = written;
+  const place = showsKey ? `,${keyFields(key, isRecord)}` : '';
+  const start = `"time":${toJson(timeOf(written))},"revision":${point.revision}${place}`;
+  if (value === null) return `{${start},"deleted":true}`;
+  return isRecord
+    ? `{${start},"record":${recordText(plainValues.decode(value))}}`
+    : `{${start},"value":${toJson(jsonBytes.decode(value))}}`;
+}
+
+/** As in the lines of an export. */
+function keyFields(key: Key, isRecord: boolean): string {
+  if (!isRecord) return `"key":${toJson(jsonBytes.decode(toBytes(key)))}`;
+  const path = textOfKey(key);
+  const at = path.indexOf('/');
+  return `"table":${recordText(path.slice(0, at))},"key":${recordText(path.slice(at + 1))}`;
+}
+
+function timeOf({ point: { time }, isFromBase }: Written): string | null {
+  return isFromBase || time === null ? null : new Date(time).toISOString();
+}

@@ -1,0 +1,62 @@
+/** Finds deleted records that a later migration of their table has missed. */
+import { decodeRecord } from '../../app/data/app-state.js';
+import type { MigrationProgress } from '../../app/data/indexes.js';
+import { keyOfText, ownKeys } from '../../app/data/layout.js';
+import { openPlaceOf } from '../../app/leader/migration-progress.js';
+import { plainValues } from '../../app/model/users.js';
+import type { Change, Records } from '../../store/index.js';
+import { keyOf, withPrefix } from '../../store/index.js';
+import type { Place } from '../app/text.js';
+import { pathOf } from '../app/text.js';
+import { InputError } from '../input.js';
+
+interface Deletion extends Place {
+  readonly revision: number;
+  /** The number of migrations that the record had passed. */
+  readonly passed: number;
+}
+
+export class DeletedShapes {
+  private readonly progress = new Map<string, MigrationProgress>();
+  /** For each table, the last deletion of a record in its oldest shape. */
+  private readonly oldest = new Map<string, Deletion>();
+
+  begin(keys: Records): void {
+    for (const record of keys.scan(withPrefix(ownKeys.migrations))) {
+      this.progress.set(tableOf(keyOf(record)), decodeRecord(record) as MigrationProgress);
+    }
+  }
+
+  /** Call it after the deletions of the same revision, which have the shape before it. */
+  follow({ key, value }: Change): void {
+    if (!key.startsWith(ownKeys.migrations) || value === null) return;
+    this.progress.set(tableOf(key), plainValues.decode(value) as MigrationProgress);
+  }
+
+  add({ table, key }: Place, revision: number): void {
+    const progress = this.progress.get(table) ?? { names: [], next: null };
+    const isInBatch = progress.next !== null && keyOfText(key) < keyOfText(progress.next);
+    const passed = openPlaceOf(progress) + Number(isInBatch);
+    if (passed > (this.oldest.get(table)?.passed ?? Infinity)) return;
+    this.oldest.set(table, { table, key, revision, passed });
+  }
+
+  /** Throws an InputError if a record has an older shape than its table has in `newest`. */
+  requireCurrent(newest: Records): void {
+    for (const deletion of this.oldest.values()) {
+      const { table, revision, passed } = deletion;
+      const stored = decodeRecord(newest.get(ownKeys.migrations + table));
+      const missed = (stored as MigrationProgress | undefined)?.names[passed];
+      if (missed === undefined) continue;
+      throw new InputError(
+        `nothing is exported, because ${pathOf(deletion)} was deleted at revision ${revision}, ` +
+          `before it had passed the migration ${missed}. Give a later --since, or leave ${table} ` +
+          `out of --tables. To convert the old records, use rxraft rehearse --export ${table}`,
+      );
+    }
+  }
+}
+
+function tableOf(progressKey: string): string {
+  return progressKey.slice(ownKeys.migrations.length);
+}

@@ -1,0 +1,31 @@
+/** Names the secret tables that an export contains. */
+import { toKey } from '../store/index.js';
+import type { JsonBytes } from './json.js';
+import { jsonBytes } from './json.js';
+import { printNote } from './past/flags.js';
+
+export class ExportedSecrets {
+  private readonly exported = new Set<string>();
+
+  /** `secretTables` is null if the node is too old to name them. */
+  constructor(private readonly secretTables: readonly string[] | null) {}
+
+  add(table: string): void {
+    if (this.secretTables?.includes(table)) this.exported.add(table);
+  }
+
+  /** For `--raw`, which exports the keys `TABLE/KEY`. */
+  addKey(key: JsonBytes): void {
+    const text = typeof key === 'string' ? key : toKey(jsonBytes.encode(key));
+    this.add(text.split('/', 1)[0] ?? '');
+  }
+
+  warn(): void {
+    if (this.secretTables === null) {
+      printNote('Warning: the export may have secrets. The node is too old to name their tables.');
+    } else if (this.exported.size > 0) {
+      const names = [...this.exported].join(', ');
+      printNote(`Warning: keep this export private, because it has secret tables: ${names}.`);
+    }
+  }
+}
