@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import { appPart } from './app/part.js';
+import { deletionsPart } from './archive/deletions-part.js';
 import { archiveFilesPart } from './archive/files-part.js';
 import { archivePart } from './archive/part.js';
 import { boardPart } from './board/part.js';
@@ -58,6 +59,7 @@ export const parts: readonly Part[] = [
     ordersPart,
     archivePart,
     archiveFilesPart,
+    deletionsPart,
     capacityPart,
     importPart,
     triggersPart,

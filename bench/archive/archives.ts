@@ -25,14 +25,16 @@ export async function untilArchived(behindMs: () => Promise<number>): Promise<vo
   }
 }
 
-/** Opens accounts on a single node, and returns the folder of its archive. */
-export async function fillArchive(home: string, records: number): Promise<string> {
+/** Opens accounts on a single node, may close them again, and returns the folder of its archive. */
+export async function fillArchive(home: string, records: number, closes = false): Promise<string> {
   const [address = ''] = await freeAddresses(1);
   const archive = { folder: join(home, 'archive') };
   const folder = join(home, 'data');
   const node = startApp(bankApp, { id: 'a', nodes: { a: address }, folder, archive, timeoutMs });
   try {
     for (let first = 0; first < records; first += blockSize) await node.command.open(first);
+    for (let first = 0; closes && first < records; first += blockSize)
+      await node.command.close(first);
     await untilArchived(() => behindMsAt(address));
     return archive.folder;
   } finally {

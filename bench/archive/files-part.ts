@@ -1,36 +1,18 @@
 /** Reads and verifies the archive of a week, and one of a tenth of its files, in a small heap. */
-import { execFile } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { inFolder } from '../cluster/part.js';
 import type { Context, Part } from '../part.js';
 import type { Aim, Row } from '../row.js';
 import { rowOf } from '../row.js';
 import { writeSmallFiles } from './small-files.js';
+import type { Run } from './small-heap.js';
+import { heapMB, runCommand } from './small-heap.js';
 
-const program = fileURLToPath(new URL('../../adapters/cli/main.js', import.meta.url));
 const part = 'archive-files';
 const smallFiles = 60_000;
 const filesPerDay = 86_400;
-const heapMB = 128;
-/**
- * The default of Node 20. Node 24 lets its young generation grow to the size of this whole heap,
- * and then collects garbage without a pause, although only 15 MB are in use.
- */
-const semiSpaceMB = 16;
 const maxRounds = 3;
-
-/** Makes the command print the peak of its resident memory, among other lines. */
-const peakHook =
-  `import { readFileSync } from 'node:fs';` +
-  `process.on('exit', () => console.error(readFileSync('/proc/self/status', 'utf8')));`;
-
-interface Run {
-  readonly ms: number;
-  readonly peakMB: number;
-}
 
 export const archiveFilesPart: Part = {
   name: part,
@@ -89,18 +71,4 @@ async function beside(long: Promise<Run>, short: () => Promise<Run>): Promise<[R
     return { ms, peakMB: Math.max(...runs.map(({ peakMB }) => peakMB)) };
   };
   return Promise.all([ended, repeat()]);
-}
-
-/** With the start of its process. Rejects if the command fails, or lacks the expected text. */
-async function runCommand(expected: string, ...args: string[]): Promise<Run> {
-  const flags = [
-    `--max-old-space-size=${heapMB}`,
-    `--max-semi-space-size=${semiSpaceMB}`,
-    `--import=data:text/javascript,${peakHook}`,
-  ];
-  const begin = performance.now();
-  const output = await promisify(execFile)(process.execPath, [...flags, program, ...args]);
-  const ms = performance.now() - begin;
-  if (!output.stdout.includes(expected)) throw new Error(`${args[0]} printed ${output.stdout}`);
-  return { ms, peakMB: Number(/VmHWM:\s*(\d+)/.exec(output.stderr)?.[1]) / 1024 };
 }

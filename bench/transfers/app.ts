@@ -12,6 +12,9 @@ export const bankApp = app({
   open: command.internal(z.number(), ({ db }, first) => {
     for (const key of keysOfBlock(first)) db.accounts.set(key, { balance: startBalance });
   }),
+  close: command.internal(z.number(), ({ db }, first) => {
+    for (const key of keysOfBlock(first)) db.accounts.delete(key);
+  }),
   transfer: command(Transfer, ({ db }, { from, to, amount }) => {
     const payer = db.accounts.get(`${from}`);
     const payee = db.accounts.get(`${to}`);

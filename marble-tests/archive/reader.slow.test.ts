@@ -3,8 +3,8 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { Moment } from '../../adapters/archive/index.js';
-import { readVersions, verifySource, withPast } from '../../adapters/archive/index.js';
+import type { Moment, Write } from '../../adapters/archive/index.js';
+import { readVersions, verifySource, withChanges, withPast } from '../../adapters/archive/index.js';
 import type { StoreNodeOptions } from '../../adapters/key-value/embedded.js';
 import { keyValueNode } from '../../adapters/key-value/embedded.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
@@ -59,6 +59,15 @@ async function versionsIn(from: string, moment?: Moment) {
     else all.push(Number(textOf(version.value)));
   });
   return all;
+}
+
+/** Adds the values of `k` to `all`, so that a test also sees those before a failure. */
+async function changesIn(from: string, since?: Moment, end?: Moment, all: number[] = []) {
+  const onWrites = async (writes: readonly Write[]) => {
+    all.push(...writes.flatMap(({ changes }) => changes.map(({ value }) => Number(textOf(value)))));
+  };
+  const reader = { isWanted: (key: string) => key === 'k', onWrites };
+  return withChanges(from, { since, at: end }, reader, async () => all);
 }
 
 function filesIn(folder: string) {
@@ -122,6 +131,44 @@ describe('an archive', () => {
   it('lists the versions of a key, and the gap', async () => {
     expect(await versionsIn(archive)).toEqual([10, 12, 20, 22, 30, 32, 'gap', 40, 50, 56, 52, 58]);
     expect(await versionsIn(archive, at(21))).toEqual([10, 12, 20]);
+  });
+
+  it.each([
+    [undefined, at(31), [10, 12, 20, 22, 30]],
+    [at(9), at(11), [10]],
+    [at(12), at(22), [20, 22]],
+    [at(50), undefined, [56, 52, 58]],
+  ])('has after %o up to %o the changes %j', async (since, end, values) => {
+    expect(await changesIn(archive, since, end)).toEqual(values);
+  });
+
+  it('names a gap between two moments before any change, and the ways around it', async () => {
+    const all: number[] = [];
+    const error = String(await changesIn(archive, at(21), undefined, all).catch(String));
+    const advice = /gap of revisions.*--at (\d+).*--since (\d+)/.exec(error) ?? [];
+    const [before, after] = advice.slice(1).map((revision) => ({ revision: Number(revision) }));
+    expect(all).toEqual([]);
+    expect(await changesIn(archive, at(21), before)).toEqual([22, 30, 32]);
+    expect(await changesIn(archive, after)).toEqual([50, 56, 52, 58]);
+    await expect(changesIn(archive)).rejects.toThrow('gap of revisions');
+    await expect(changesIn(archive, at(35))).rejects.toThrow('gap of revisions');
+    await expect(changesIn(archive, at(50), at(59))).rejects.toThrow('later writes may be missing');
+  });
+
+  it('has the changes after a revision in the middle of a log entry', async () => {
+    const folder = join(root, 'burst-archive');
+    const node = keyValueNode({ ...place, folder: join(root, 'burst'), archive: { folder } });
+    await node.transaction({ operations: [{ put: 'started', value: '' }] });
+    await Promise.all(['1', '2', '3', '4', '5'].map((value) => node.put('k', value)));
+    await node.stop();
+    const moments: { revision: number }[] = [];
+    await readVersions(folder, 'k', {}, (version) => {
+      if (version.type === 'version') moments.push({ revision: version.point.revision });
+    });
+    const [, , third, fourth] = moments;
+    expect(fourth?.revision).toBe(Number(third?.revision) + 1);
+    expect(await changesIn(folder, third)).toEqual([4, 5]);
+    expect(await changesIn(folder, third, fourth)).toEqual([4]);
   });
 
   it('has each version at its revision, and the one before just before it', async () => {
@@ -212,6 +259,7 @@ describe.each<[string, (path: string, other: string) => void]>([
     expect([await read(folder, at(11)), await read(folder)]).toEqual(['10', '58']);
     expect((await verifySource(folder, {}))[0]?.faults).toEqual([expect.stringContaining(name)]);
     expect(await versionsIn(folder)).toEqual([10, 12, 'fault', 40, 50, 56, 52, 58]);
+    await expect(changesIn(folder, undefined, at(31))).rejects.toThrow(name);
   });
 
   it('is named if it is a base', async () => {

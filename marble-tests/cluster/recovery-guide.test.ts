@@ -3,7 +3,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
 import { freeAddresses } from '../free-addresses.js';
 import { cleanUp, until } from './cluster.js';
-import { linesOf, oldCustomers, Shop, snippets } from './recovery-shop.js';
+import { courses, linesOf, oldMembers, Shop, snippets } from './recovery-shop.js';
 
 vi.setConfig({ testTimeout: 300_000 });
 afterEach(cleanUp);
@@ -24,23 +24,36 @@ async function findMistake(shop: Shop, history: string | undefined, mistake: str
   return (block = 'false') => block.replaceAll('5734399', String(Number(revision) - 1));
 }
 
-/** The export has each old customer and each of `ordered`, with an address and an exact total. */
+function tableOf<T>(exported: string, name: string): Record<string, T> {
+  const lines = linesOf(exported).filter(({ table }) => table === name);
+  return Object.fromEntries(lines.map(({ key, record }) => [key, record as T]));
+}
+
+/** The export has each old member and each of `ordered`, with exact money, bookings and totals. */
 function expectWhole(exported: string, ordered: readonly string[], changed = {}): void {
-  const lines = linesOf(exported);
-  const tableOf = (name: string) =>
-    Object.fromEntries(
-      lines.flatMap((line) => (line.table === name ? [[line.key, line.record]] : [])),
-    );
-  const customers = tableOf('customers') as Record<string, { cents: number }>;
-  const old = Array.from({ length: oldCustomers }, (_, at) => [`c${at}`, at] as const);
+  const members = tableOf<{ cents: number }>(exported, 'members');
+  const journal = Object.values(
+    tableOf<{ member: string; cents: number; booking?: string }>(exported, 'journal'),
+  );
+  const sumOf = (list: { cents: number }[]) => list.reduce((sum, { cents }) => sum + cents, 0);
+  const paidBy = (id: string) => sumOf(journal.filter(({ member }) => member === id));
+  const old = Array.from({ length: oldMembers }, (_, at) => [`c${at}`, at] as const);
   const wanted = [...old, ...ordered.map((id) => [id, 500] as const)];
-  expect(customers).toMatchObject({
-    ...Object.fromEntries(wanted.map(([id, cents]) => [id, { email: id, cents }])),
+  expect(members).toMatchObject({
+    ...Object.fromEntries(
+      wanted.map(([id, cents]) => [id, { email: id, cents: cents + paidBy(id) }]),
+    ),
     ...changed,
   });
-  expect(Object.keys(tableOf('addresses'))).toEqual(Object.keys(customers));
-  const cents = Object.values(customers).reduce((sum, each) => sum + each.cents, 0);
-  expect(tableOf('totals')).toEqual({ cents });
+  const bookings = Object.keys(members)
+    .flatMap((id) => courses.map((course) => `${id}/${course}`))
+    .filter((id) => !journal.some(({ booking }) => booking === id));
+  expect(Object.keys(tableOf(exported, 'bookings')).sort()).toEqual(bookings.sort());
+  const seats = courses.map((name) => [name, bookings.filter((id) => id.endsWith(name)).length]);
+  expect(tableOf(exported, 'totals')).toEqual({
+    cents: sumOf(Object.values(members)),
+    ...Object.fromEntries(seats),
+  });
 }
 
 /** Returns a function that lists what the provider has got since. */
@@ -62,26 +75,38 @@ async function drain(shop: Shop, since: () => string[]): Promise<string[]> {
   return since().filter((each) => !/^(greet|charge)\/n/.test(each));
 }
 
-it('brings a table back, and lets the provider get only real work after the hold', async () => {
-  const [hold, history, tables, bringBack, finish, resume, payOut] = blocksOf('I deleted a table');
+it('brings back what a cron has deleted in batches, while members top up and cancel', async () => {
+  const [hold, history = 'false', bringBack = 'false', finish, resume, payOut] =
+    blocksOf('I deleted a table');
   const shop = await Shop.open();
-  await shop.takesOrders();
+  const fileOf = (name: string) => linesOf(readFileSync(`${shop.folder}/${name}`, 'utf8'));
   shop.provider.stalls = /^refund/;
-  shop.runs.get('a')?.kill('SIGUSR2');
+  const deployedAt = new Date().toISOString();
+  await shop.kill(all);
+  await shop.start(all, { SWEEP: 'wrong', PAYMENTS: 'yes' });
+  await until('four batches', async () => (await shop.sh('rxraft list members/c5')) === '');
   const since = await brake(shop, hold);
+  for (const id of all) {
+    await shop.kill([id]);
+    await shop.start([id], { PAYMENTS: 'yes' });
+  }
+  await shop.sh(`rxraft run order c900 && rxraft delete members/c900
+    rxraft set members/c8 '{"email":"later","cents":1}'`);
 
-  const leader = await shop.leader();
-  await shop.kill([leader]);
-  await shop.takesOrders();
-  await shop.sh(`rxraft run order c900 && rxraft delete customers/c900
-    rxraft set customers/c8 '{"email":"later","cents":1}'`);
-  const before = await findMistake(shop, history, 'deleted');
-  expect(await shop.sh(before(tables))).toMatch(/^addresses +\d\d/m);
-  await shop.sh(before(bringBack));
+  let changes = '';
+  const listing = history.replace('2027-03-01T14:00Z', deployedAt);
+  await until('the archive', async () => (changes = await shop.sh(listing)).includes('later'));
+  const wrong = Array.from(
+    changes.matchAll(/^\S+Z\t(\d+)\tmembers\/c\d\d?\tdeleted$/gm),
+    ([, at]) => Number(at),
+  );
+  const [first = 0, last = 0] = [wrong[0], wrong.at(-1)];
+  await shop.sh(bringBack.replace('5734399', String(first - 1)).replace('5790000', String(last)));
+  // The test has met a top-up between two batches, and a booking that was cancelled meanwhile.
+  expect(changes.slice(changes.indexOf('deleted'))).toMatch(/(members\/c\d\d\t)\{.*\1deleted/s);
+  expect(fileOf('lost.jsonl').length).toBeLessThan(fileOf('deleted.jsonl').length);
   await shop.sh(finish);
-  const rest = linesOf(readFileSync(`${shop.folder}/rest.jsonl`, 'utf8'));
-  expect(rest).toContainEqual({ table: 'customers', key: 'c8', record: { email: 'c8', cents: 8 } });
-  await shop.start([leader]);
+  expect(fileOf('rest.jsonl')).toMatchObject([{ key: 'c8', record: { email: 'c8', cents: 8 } }]);
   await shop.takesOrders();
   expect(await shop.sh('rxraft status')).toMatch(/^refund +\d\d/m);
   expect(since()).toEqual([]);
@@ -90,25 +115,26 @@ it('brings a table back, and lets the provider get only real work after the hold
   const { ordered } = shop;
   const exported = await shop.sh('rxraft export');
   expectWhole(exported, ordered, { c8: { email: 'later', cents: 1 } });
-  const saved = linesOf(readFileSync(`${shop.folder}/refunds.jsonl`, 'utf8'));
-  const real = saved
-    .map(({ record }) => (record as { input: { customer: string } }).input)
-    .filter(({ customer }) => !exported.includes(`"key":"${customer}"`));
-  expect(real).toEqual([{ customer: 'c900', cents: 500 }]);
+  const real = fileOf('refunds.jsonl')
+    .map(({ record }) => (record as { input: { member: string } }).input)
+    .filter(({ member }) => !exported.includes(`"key":"${member}"`));
+  expect(real).toEqual([{ member: 'c900', cents: 500 }]);
   await shop.sh(payOut);
   const wanted = ['charge/c900', 'greet/c900', 'greet/later', 'refund/c900'];
   await shop.provider.gets(...wanted);
   expect((await drain(shop, since)).sort()).toEqual(wanted);
 });
 
-it('brings an overwritten record back without a second greeting', async () => {
+it('brings an overwritten record back, and a deleted one from a backup', async () => {
   const [hold, bringBack, resume] = blocksOf('I overwrote a record');
   const shop = await Shop.open();
   shop.provider.stalls = /wrong/;
-  await shop.sh(`rxraft set customers/c9 '{"email":"wrong","cents":1000000}'`);
+  await shop.sh(`rxraft set members/c9 '{"email":"wrong","cents":1000000}'`);
   const since = await brake(shop, hold);
   const before = await findMistake(shop, hold, 'wrong');
   await shop.sh(before(bringBack));
+  await shop.sh(`rxraft backup /backup/monday && rxraft delete members/c7
+    ${blocksOf('Only a backup has the records').join()} rxraft cancel --all refund`);
   await shop.sh(resume);
   const { ordered } = shop;
   expectWhole(await shop.sh('rxraft export'), ordered);
@@ -124,7 +150,7 @@ it('brings back what a migration and its triggers have deleted', async () => {
   const since = await brake(shop, hold);
   const logged = /is complete: .*DELETED.*first revision is (\d+)/;
   await until('the migration is complete', async () => logged.test(shop.output));
-  await findMistake(shop, 'rxraft history customers/c7 --from /backup/shop', 'deleted');
+  await findMistake(shop, 'rxraft history members/c7 --from /backup/shop', 'deleted');
   await shop.sh(bringBack.replaceAll('28672', logged.exec(shop.output)?.[1] ?? ''));
   await shop.sh(resume);
   const { ordered } = shop;
@@ -143,7 +169,7 @@ it('survives the loss of a majority, and of all nodes', async () => {
 
   provider.stalls = /^(greet|charge)/;
   await shop.sh('rxraft export > shop.jsonl && rxraft run order last');
-  const archived = () => shop.sh('rxraft list customers/last --from /backup/shop');
+  const archived = () => shop.sh('rxraft list members/last --from /backup/shop');
   await until('the archive', async () => (await archived()) !== '');
   await shop.kill(all);
   expect(await shop.sh(blocksOf('A majority is lost')[1])).toContain('on hold');

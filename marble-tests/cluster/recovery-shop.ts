@@ -1,4 +1,4 @@
-/** The shop of docs/guides/recovery.md on real processes, with its customers and its provider. */
+/** The shop of docs/guides/recovery.md on real processes, with its members and its provider. */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -16,49 +16,69 @@ export const snippets = new Snippets(
 );
 
 /** More than can be refunded at once. Their keys begin with c, and those of the load with n. */
-export const oldCustomers = 80;
+export const oldMembers = 80;
+
+/** Each member books both. */
+export const courses = ['boxing', 'yoga'];
 
 const appFile = snippets.compile(
   `import { cron, defineApp, migration, table } from 'rxraft/app';
   import { z } from 'zod';
-  const { MIGRATION, PROVIDER } = process.env;
+  const { MIGRATION, PROVIDER, SWEEP } = process.env;
   const addDomain = MIGRATION === 'wrong'
     ? migration((old, key) => (key < 'n' ? null : old), { mayDelete: Infinity, triggers: 'all' })
     : migration((old) => old, { triggers: 'writes' });
-  const Customer = z.object({ email: z.string(), cents: z.int() });
-  const Refund = z.object({ customer: z.string(), cents: z.int() });
+  const Member = z.object({ email: z.string(), cents: z.int() });
+  const Refund = z.object({ member: z.string(), cents: z.int() });
+  const Booking = z.object({ member: z.string(), course: z.string() });
+  const Payment = z.object({ member: z.string(), cents: z.int(), booking: z.string().optional() });
   const tables = {
-    customers: table(Customer, { migrations: MIGRATION ? { addDomain } : {} }),
-    addresses: table(z.string()),
+    members: table(Member, { migrations: MIGRATION ? { addDomain } : {} }),
+    bookings: table(Booking, { indexes: { byMember: ['member'] } }),
+    journal: table(Payment),
     totals: table(z.int()),
   };
   const { app, command, task, trigger } = defineApp({ user: z.string(), tables });
   const send = (path, signal) => fetch(PROVIDER + path, { signal }).then((reply) => reply.text());
   const quick = { timeoutMs: 5000 };
   const signUp = (db, id, cents) => {
-    db.customers.set(id, { email: id, cents });
-    db.addresses.set(id, id + ' Street');
+    db.members.set(id, { email: id, cents });
+    for (const course of ${JSON.stringify(courses)}) {
+      db.bookings.set(id + '/' + course, { member: id, course });
+    }
   };
+  const add = (db, key, change) => db.totals.set(key, (db.totals.get(key) ?? 0) + change);
   export const shop = app({
-    onCustomer: trigger('customers', ({ db, schedule }, { key, before, after }) => {
-      const total = db.totals.get('cents') ?? 0;
-      db.totals.set('cents', total + (after?.cents ?? 0) - (before?.cents ?? 0));
+    onMember: trigger('members', ({ db, schedule }, { key, before, after }) => {
+      add(db, 'cents', (after?.cents ?? 0) - (before?.cents ?? 0));
       if (after && after.email !== before?.email) schedule({ key }, 'greet', after.email);
       if (after) return;
-      db.addresses.delete(key);
-      schedule({}, 'refund', { customer: key, cents: before.cents });
+      for (const id of db.bookings.byMember(key).keys()) db.bookings.delete(id);
+      schedule({}, 'refund', { member: key, cents: before.cents });
+    }),
+    onBooking: trigger('bookings', ({ db }, { before, after }) =>
+      add(db, (after ?? before).course, Number(!!after) - Number(!!before)),
+    ),
+    // With a booking, it is the refund for cancelling that. No repair touches the journal.
+    pay: command.internal(Payment, ({ db }, payment) => {
+      const { member, cents, booking } = payment;
+      const old = db.members.get(member);
+      if (!old || (booking && !db.bookings.get(booking))) return;
+      if (booking) db.bookings.delete(booking);
+      db.members.patch(member, { cents: old.cents + cents });
+      db.journal.set(String(db.journal.count()), payment);
     }),
     fill: command.internal(({ db }) => {
-      for (let at = 0; at < ${oldCustomers}; at += 1) signUp(db, 'c' + at, at);
+      for (let at = 0; at < ${oldMembers}; at += 1) signUp(db, 'c' + at, at);
     }),
     order: command.internal(z.string(), ({ db, schedule }, id) => {
       signUp(db, id, 500);
       schedule({}, 'charge', id);
     }),
-    wipe: command.internal(({ db: { customers } }) => {
-      const old = customers.range({ prefix: 'c' }).keys();
-      for (const id of [...old, ...customers.reverse().take(50).keys()]) customers.delete(id);
-    }),
+    sweep: cron('* * * * * *', command.internal(({ db: { members } }) => {
+      if (!SWEEP) return;
+      for (const id of members.range({ prefix: 'c' }).reverse().take(10).keys()) members.delete(id);
+    })),
     payOut: command.internal(Refund, ({ schedule }, input) => schedule({}, 'refund', input)),
     reserve: command.internal(({ schedule }) => {
       for (const key of ['o1', 'o2']) schedule({ key }, 'abort', key);
@@ -66,7 +86,7 @@ const appFile = snippets.compile(
     greet: task(z.string(), ({ signal }, to) => send('/greet/' + to, signal), quick),
     charge: task(z.string(), ({ signal }, id) => send('/charge/' + id, signal), quick),
     abort: task(z.string(), ({ signal }, id) => send('/abort/' + id, signal)),
-    refund: task(Refund, ({ signal }, { customer }) => send('/refund/' + customer, signal)),
+    refund: task(Refund, ({ signal }, { member }) => send('/refund/' + member, signal)),
     digest: cron('* * * * * *', command.internal(() => {})),
   });`,
   'shop',
@@ -81,10 +101,16 @@ const nodeFile = snippets.compile(
     const id = 'n' + Date.now() + options.id;
     return node.command.order(id).then(() => console.log('ordered', id), () => {});
   };
-  // The leader runs both in one slice, and so mostly within one millisecond.
-  process.on('SIGUSR2', () => Promise.all([order(), node.command.wipe()]));
   await node.started;
   console.log('started');
+  // The members from c10 on top up, and each tenth command cancels a booking.
+  let step = options.id.charCodeAt(0) * 23;
+  const pay = () => {
+    const member = 'c' + (10 + ((step += 1) * 31) % ${oldMembers - 11});
+    const booking = step % 10 === 0 ? member + '/yoga' : undefined;
+    node.command.pay({ member, cents: 7, booking }).catch(() => {});
+  };
+  if (process.env.PAYMENTS) setInterval(pay, 40);
   while (hasLoad) {
     await order();
     await new Promise((resolve) => setTimeout(resolve, 300));
@@ -117,6 +143,7 @@ interface Line {
   readonly table: string;
   readonly key: string;
   readonly record: unknown;
+  readonly deletedAt?: number;
 }
 
 export function linesOf(text: string): Line[] {
@@ -131,7 +158,7 @@ export class Shop {
 
   private constructor(private readonly nodes: Readonly<Record<string, string>>) {}
 
-  /** Three nodes that each take orders until they end. The old customers are greeted. */
+  /** Three nodes that each take orders until they end. The old members are greeted. */
   static async open(): Promise<Shop> {
     const [a = '', b = '', c = ''] = await freeAddresses(3);
     const shop = new Shop({ a, b, c });
@@ -141,7 +168,7 @@ export class Shop {
     await shop.start(['a', 'b', 'c']);
     await shop.sh('rxraft run fill');
     const isGreeted = async () => (await shop.sh("rxraft list '$timers/greet/c'")) === '';
-    await until('the old customers are greeted', isGreeted);
+    await until('the old members are greeted', isGreeted);
     return shop;
   }
 
@@ -149,7 +176,7 @@ export class Shop {
     return this.allRuns.map(({ output }) => output).join('');
   }
 
-  /** The new customers whose order was acknowledged. */
+  /** The new members whose order was acknowledged. */
   get ordered(): string[] {
     return Array.from(this.output.matchAll(/ordered (\w+)\n/g), ([, id = '']) => id);
   }

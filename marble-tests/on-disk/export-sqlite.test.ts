@@ -171,8 +171,11 @@ describe('an app', () => {
     expect(select(question)).toEqual(answer);
     const since = `select date(address ->> 'since' ->> '$."$date"') as day from customers`;
     expect(select(since)).toEqual([{ day: '1970-01-01' }]);
-    expect(select('select * from refunds')).toEqual([]);
+    expect(select(tableNames)).toEqual([{ name: 'customers' }, { name: 'orders' }]);
+    await rxraft('export orders --sqlite orders.db', address);
     expect(select(tableNames, join(folder, 'orders.db'))).toEqual([{ name: 'orders' }]);
+    await rxraft('export --sqlite all.db', address);
+    expect(select('select * from refunds', join(folder, 'all.db'))).toEqual([]);
     expect(statSync(file).mode & 0o777).toBe(0o600);
   });
 

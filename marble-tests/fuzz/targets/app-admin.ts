@@ -70,6 +70,8 @@ function validRequests(random: Random): { [R in AdminRequest as R['type']]: Requ
       consistency,
     },
     export: { type: 'export', prefix },
+    exportTables: { type: 'exportTables', tables: [table] },
+    secretTables: { type: 'secretTables' },
     edit: { type: 'edit', edits: [set, other, set].slice(random.below(3)), lane },
     dismiss: { type: 'dismiss', name: 'revenue', lane },
     import: {

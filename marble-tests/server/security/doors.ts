@@ -241,6 +241,8 @@ export const doors: readonly Row[] = [
   ['app list, timers', 'sees', readsTimers, list('$timers/')],
   ['app list, outcomes', 'sees', closed, list('$requests')],
   ['app export', 'sees', reads, app('export', { prefix: 'TABLE/' })],
+  ['app exportTables', 'sees', reads, app('exportTables', { tables: ['TABLE'] })],
+  ['app secretTables', 'accepted', always(operators), app('secretTables')],
   ['app export, all', 'sees', readsAll, app('export', { prefix: '' })],
   ['app run, query', 'sees', unlessSecret(readersOfAll), run('read')],
   ['app run, index', 'sees', unlessSecret(readersOfAll), run('search')],
