@@ -33,8 +33,8 @@ export async function fillArchive(home: string, records: number, closes = false)
   const node = startApp(bankApp, { id: 'a', nodes: { a: address }, folder, archive, timeoutMs });
   try {
     for (let first = 0; first < records; first += blockSize) await node.command.open(first);
-    for (let first = 0; closes && first < records; first += blockSize)
-      await node.command.close(first);
+    const closed = closes ? records : 0;
+    for (let first = 0; first < closed; first += blockSize) await node.command.close(first);
     await untilArchived(() => behindMsAt(address));
     return archive.folder;
   } finally {

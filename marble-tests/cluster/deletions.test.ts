@@ -1,4 +1,4 @@
-/** `history` of a table, and `export` with `--deleted` and `--tables`, on archives of real nodes. */
+/** `history` of a table, and `export` with `--deleted` and `--tables`, on real archives. */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { concatMap, firstValueFrom } from 'rxjs';

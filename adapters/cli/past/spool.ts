@@ -21,7 +21,7 @@ export class Spool {
   }
 
   add(group: number, line: string): void {
-    this.buffers[group] += line;
+    this.buffers[group] = (this.buffers[group] ?? '') + line;
     this.length += line.length;
   }
 
