@@ -1,4 +1,4 @@
-/** Each function that takes a `db` also takes the copy that a guard makes with a spread. */
+/** Each function that takes a `db` also takes the spread or the Proxy that a guard makes. */
 import { firstValueFrom } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
@@ -58,4 +58,50 @@ it('finds the state of a trigger through a selection, and adds no key to a db', 
     await read((db) => triggerState({ ...db, orders: null, seen: db.seen.reverse() }, 'note')),
   ).toMatchObject({ hasMissed: false });
   await expect(read((db) => triggerState({ db }, 'note'))).rejects.toThrow('takes the db');
+});
+
+const isLogin = (name: string) => name.startsWith('auth.');
+const bound = (table: object) => ({
+  get: (key: string) => (table as Map<string, unknown>).get(key),
+  byEmail: Reflect.get(table, 'byEmail') as unknown,
+});
+const wrapped = (table: object) =>
+  new Proxy(table, {
+    get: (_, name): unknown => Reflect.get(name === 'get' ? bound(table) : table, name),
+  });
+const ownTables = (db: object, get: (table: object) => unknown) =>
+  new Proxy(db, {
+    get: (all, name): unknown => {
+      const table: unknown = Reflect.get(all, name);
+      return typeof name === 'string' ? get(table as object) : table;
+    },
+  });
+
+it.each<[string, (db: object) => object]>([
+  ['replaces each table', (db) => ownTables(db, bound)],
+  ['wraps each table in a Proxy', (db) => ownTables(db, wrapped)],
+  [
+    'forbids the other tables',
+    (db) =>
+      new Proxy(db, {
+        get: (all, name): unknown => {
+          if (typeof name === 'string' && !isLogin(name)) throw new Error('forbidden');
+          return Reflect.get(all, name);
+        },
+      }),
+  ],
+  [
+    'control: throws at a symbol',
+    (db) =>
+      new Proxy(db, {
+        get: (all, name: string): unknown => (name.startsWith('_') ? null : Reflect.get(all, name)),
+      }),
+  ],
+])('reads through a Proxy of a db: %s', async (_, guard) => {
+  const program = app({ note: trigger('orders', () => undefined) });
+  const cluster = new AppCluster(login.addTo(program), { timeoutMs: 20_000 });
+  onTestFinished(() => cluster.stop());
+  const node = cluster.node('a');
+  await login.addUser(node, { id: 'ann', name: 'Ann', email: 'ann@example.com' });
+  expect(await node.read((db) => readAll(guard(db)))).toEqual([true, 1, 'Ann', 'ann']);
 });

@@ -5,6 +5,7 @@ import { AppError, codes, WriteRefused } from '../wire/errors.js';
 import type { Schema } from '../model/schema.js';
 import { parse } from '../model/schema.js';
 import type { TableWriter } from '../model/table.js';
+import { readTriggerOfDb } from '../model/trigger-state.js';
 import { plainValues } from '../model/users.js';
 import type { IndexChange } from './entries.js';
 import { collisionsOf, indexChanges, listWeightOf, requireShortLists } from './entries.js';
@@ -43,7 +44,10 @@ export function databaseOf(reader: Reader): object {
   };
   const db: Record<string, unknown> = { ...unopenedTables.get(tables) };
   const proxy: object = new Proxy(db, {
-    get: (_, name: string) => open(db, name),
+    get: (_, name) =>
+      name === readTriggerOfDb
+        ? (trigger: string) => reader.state.triggers.stateIn(reader, trigger)
+        : open(db, name as string),
     getOwnPropertyDescriptor: (_, name: string) => {
       open(db, name);
       return Reflect.getOwnPropertyDescriptor(db, name);
