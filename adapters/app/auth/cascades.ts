@@ -5,6 +5,8 @@
  *     the command    deletes 200 members, tries the delete of the organization, and sets the timer
  *     the timer      does the same with the next 200
  *     the timer      deletes the last 100 members, and the organization
+ *
+ * delete-order.ts makes an exception for a record whose triggers read its dependents.
  */
 import { Table } from '../data/database.js';
 import type { DeleteHook } from '../data/layout.js';
@@ -13,10 +15,11 @@ import type { Reader } from '../data/reader.js';
 import { setTimer, timersOf } from '../leader/context.js';
 import type { Draft } from '../leader/draft.js';
 import type { TableDefinitions } from '../model/table.js';
+import { deleteInOrder } from './delete-order.js';
 import type { Models, Row } from './models.js';
 import { tableOf } from './models.js';
 import type { Operation, RecordId, Writer } from './operations.js';
-import { deleteOf, pendingWriter, removeDependents, subjectOf } from './operations.js';
+import { deleteOf, pendingWriter, remove, removeDependents, subjectOf } from './operations.js';
 import { complete, find } from './search.js';
 
 const cascadeCall = 'auth.cascade';
@@ -24,7 +27,7 @@ const cascadeCall = 'auth.cascade';
 /** The `db`s whose current writes follow the references already, so the hook skips them. */
 const cascading = new WeakSet();
 /** The `batched` of each `db`: all deletes of a command share one batch. */
-const batches = new WeakMap<object, number>();
+const batches = new WeakMap<Draft, ReadonlyMap<object, number>>();
 
 /** Writes to the `db` of a command or trigger, and so fires triggers. */
 export class TableWrites implements Writer {
@@ -66,9 +69,41 @@ export class TableWrites implements Writer {
     this.waiting.push([model, id]);
   }
 
+  removeWithTriggers([model, id]: RecordId, removeDependents: () => boolean): boolean | undefined {
+    const { draft, batched, models } = this;
+    const isWatched = !draft.skipsTriggers && draft.state.triggers.watches(`auth.${model}`);
+    if (!isWatched || !models[model]?.children.length) return undefined;
+    return deleteInOrder({
+      draft,
+      model,
+      id,
+      sharesBatch: batched > 0,
+      removeDependents,
+      removeRecord: () => this.delete(model, id),
+      savepoint: () => this.savepoint(),
+    });
+  }
+
   /** A timer that outlived its work would delete records that are created later. */
   cancel(operation: Operation): void {
     timersOf(this.draft).delete(`${cascadeCall}/${timerKey(operation)}`);
+  }
+
+  /** What is undone counts towards no batch, no limit on reads, and no report of an import. */
+  private savepoint(): () => void {
+    const { draft, batched } = this;
+    const { cost, writes, triggerScope } = draft;
+    const { effects = [], changes = [] } = triggerScope ?? {};
+    const [writeCount, effectCount, changeCount] = [writes.length, effects.length, changes.length];
+    const used = batches.get(draft) ?? new Map<object, number>();
+    return () => {
+      draft.undo(writeCount);
+      draft.cost = cost;
+      effects.length = effectCount;
+      changes.length = changeCount;
+      batches.set(draft, used);
+      this.batched = batched;
+    };
   }
 
   private delete(model: string, id: string): void {
@@ -106,7 +141,7 @@ function cascadeOf(models: Models, model: string): DeleteHook {
     const writer = new TableWrites(db, models);
     const [row] = complete(find(writer, operation));
     if (row === undefined) return true;
-    writer.batched = batches.get(db) ?? 0;
+    writer.batched = batches.get(draft)?.get(db) ?? 0;
     // The writes of a trigger queue their triggers, so they can't be tried and undone. A plan finds
     // a refusal before the first write, and leaves a large cascade wholly to the timer.
     const plan = { ...pendingWriter(models), db, batched: writer.batched };
@@ -114,11 +149,14 @@ function cascadeOf(models: Models, model: string): DeleteHook {
       writer.defer(operation);
       return false;
     }
-    const isLast = complete(removeDependents(writer, model, row));
-    if (isLast) writer.cancel(operation);
-    else writer.deleteLater(model, id);
-    batches.set(db, writer.batched);
-    return isLast;
+    if (!complete(remove(writer, model, row))) {
+      if (draft.isInTrigger) writer.defer(operation);
+      else writer.deleteLater(model, id);
+    }
+    batches.set(draft, new Map(batches.get(draft)).set(db, writer.batched));
+    // The caller's table may be of another `db`, and remember the record.
+    draft.generation += 1;
+    return false;
   };
 }
 

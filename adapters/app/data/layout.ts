@@ -74,7 +74,7 @@ export const ofLibrary: object = { [libraryMark]: true };
 
 /**
  * Runs in the transaction that deletes a record. Each run of a command has one `db`.
- * False: the record stays for now, and the hook has set a timer that deletes it.
+ * False: the hook has deleted the record itself, or has set a timer that deletes it.
  */
 export type DeleteHook = (reader: Reader, db: object, key: string) => boolean;
 

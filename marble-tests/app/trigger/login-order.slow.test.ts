@@ -1,0 +1,236 @@
+/** The trigger of a deleted record of a login sees the records that refer to it. */
+import { admin } from 'better-auth/plugins/admin';
+import { organization } from 'better-auth/plugins/organization';
+import { describe, expect, it } from 'vitest';
+import { z } from 'zod';
+import { editCall } from '../../../adapters/app/admin/edits.js';
+import { byIndex, tableOf } from '../../../adapters/app/auth/models.js';
+import type { Target } from '../../../adapters/app/client/api.js';
+import { targetOf } from '../../../adapters/app/client/api.js';
+import type { ContextOf } from '../../../adapters/app/index.js';
+import { Refused } from '../../../adapters/app/index.js';
+import { ann, app, command, startLogins, team, trigger } from '../logins.js';
+
+type Context = Pick<ContextOf<typeof command>, 'db' | 'schedule'>;
+type OnDelete = (context: Context, key: string, before: Record<string, unknown>) => void;
+
+const membersOf = (db: object, field: string, id: string) =>
+  byIndex(tableOf(db, 'member'), [field], id);
+const log = (db: Context['db'], text: string) => db.titles.set(`${1e4 + db.titles.count()}`, text);
+
+const keepOwners: OnDelete = ({ db }, key) => {
+  const members = membersOf(db, 'userId', key).values();
+  if (members.some(({ role }) => role === 'owner')) throw new Refused('owner');
+};
+const logMemberships: OnDelete = ({ db }, key) =>
+  log(db, `user of ${membersOf(db, 'userId', key).count()}`);
+const logUser: OnDelete = ({ db }, _, { userId }) =>
+  log(db, `member ${String(tableOf(db, 'user').get(String(userId))?.['name'])}`);
+
+/** Ann has this many memberships of `acme`. The first one has the role. */
+async function start(triggers: Record<string, OnDelete>, memberships: number, role = 'member') {
+  const onDelete = ([model, run]: [string, OnDelete]) => [
+    model,
+    trigger(`auth.${model}` as 'auth.user', (context, { key, before, after }) => {
+      if (after === undefined) run(context, key, before as Record<string, unknown>);
+    }),
+  ];
+  const program = app({
+    ...team.procedures,
+    ...(Object.fromEntries(Object.entries(triggers).map(onDelete)) as object),
+    idle: command.internal(() => undefined),
+    remove: command.internal(z.array(z.string()), ({ db }, [model = '', ...ids]) => {
+      for (const id of ids) tableOf(db, model).delete(id);
+    }),
+    onClose: trigger('titles', ({ db }, { key, after }) => {
+      if (key !== 'close' || after === undefined) return;
+      db.titles.delete(key);
+      tableOf(db, 'user').delete(after);
+    }),
+    close: command.internal(z.string(), ({ db }, id) => db.titles.set('close', id)),
+  });
+  const errors: unknown[] = [];
+  const { login, cluster, b } = await startLogins(
+    { plugins: [organization({ teams: { enabled: true } }), admin({ defaultRole: 'admin' })] },
+    { onError: (error) => void errors.push(error) },
+    program,
+  );
+  const node = cluster.node('b');
+  const { calls } = targetOf(node.command) as Target;
+  const add = (model: string, record: object) =>
+    login.addRecord(node, model as 'user', record as { id: string });
+  const { cookie, json } = await b.ask('sign-up/email', ann);
+  const { id } = json.user;
+  await add('organization', { id: 'acme' });
+  await Promise.all(
+    Array.from({ length: memberships }, (_, at) =>
+      add('member', {
+        id: `${1e4 + at}`,
+        organizationId: 'acme',
+        userId: id,
+        role: at === 0 ? role : 'member',
+      }),
+    ),
+  );
+  /** Ann's user, accounts, sessions and memberships. */
+  const left = () =>
+    node.read((db) => [
+      tableOf(db, 'user').get(id) ? 1 : 0,
+      ...['account', 'session', 'member'].map((model) =>
+        byIndex(tableOf(db, model), ['userId'], id).count(),
+      ),
+    ]);
+  const logged = () => node.read((db) => db.titles.values());
+  return { login, b, node, calls, add, cookie, id, left, logged, errors };
+}
+
+type Started = Awaited<ReturnType<typeof start>>;
+
+function requireSuccess({ status, json }: { status: number; json: object }): void {
+  if (status !== 200) throw new Refused(String(Reflect.get(json, 'code')));
+}
+
+const direct: Record<string, (started: Started) => Promise<unknown>> = {
+  'the route': ({ b, cookie }) => b.ask('delete-user', {}, cookie).then(requireSuccess),
+  'the admin plugin': async ({ b, id }) => {
+    const { cookie } = await b.ask('sign-up/email', { ...ann, email: 'admin@example.com' });
+    requireSuccess(await b.ask('admin/remove-user', { userId: id }, cookie));
+  },
+  'the adapter': ({ b, id }) =>
+    b.adapter.delete({ model: 'user', where: [{ field: 'id', value: id }] }),
+  'a command': ({ calls, id }) => calls.command('remove', ['user', id]),
+  'an operator': async ({ calls, id }) => {
+    const edit = { type: 'delete', table: 'auth.user', key: id, isSecret: true };
+    const { error } = (await calls.command(editCall, [edit])) as { error?: { code: string } };
+    if (error) throw new Refused(error.code);
+  },
+};
+const byTrigger = ({ calls, id }: Started) => calls.command('close', id);
+const twoWays = Object.entries(direct).filter(([name]) => /route|command/.test(name));
+const gone = [0, 0, 0, 0];
+
+describe.each(Object.entries({ ...direct, 'a trigger': byTrigger }))('by %s', (name, remove) => {
+  /** The other ways share their batches with these. */
+  const large = twoWays.some(([each]) => each === name) ? [250] : [];
+
+  it.each([1, ...large])(
+    'an owner with %i memberships is refused, and loses nothing',
+    async (n) => {
+      const started = await start({ user: keepOwners }, n, 'owner');
+      await expect(remove(started)).rejects.toMatchObject({ code: 'owner' });
+      expect(await started.left()).toEqual([1, 1, 1, n]);
+    },
+  );
+
+  it('the triggers of a user and of her memberships see each other', async () => {
+    const started = await start({ user: logMemberships, member: logUser }, 2);
+    await remove(started);
+    await expect.poll(started.left).toEqual(gone);
+    expect(await started.logged()).toEqual(['user of 2', 'member Ann', 'member Ann']);
+  });
+
+  it.each([2, ...large])('control: a guard that passes stays behind %i memberships', async (n) => {
+    const user: OnDelete = (context, key, before) => {
+      keepOwners(context, key, before);
+      log(context.db, 'user');
+      context.schedule({ afterMs: 60_000 }, 'idle');
+    };
+    const started = await start({ user, member: ({ db }) => log(db, 'member') }, n);
+    await remove(started);
+    if (n === 2) expect(await started.left()).toEqual(gone);
+    await expect.poll(started.left).toEqual(gone);
+    expect(await started.logged()).toEqual([...Array<string>(n).fill('member'), 'user']);
+  });
+});
+
+it.each(twoWays)(
+  'control: a trigger that reads no membership runs once, and last, for %s',
+  async (_, remove) => {
+    const runs: number[] = [];
+    const started = await start(
+      { user: ({ db }) => void runs.push(db.titles.count()), member: logUser },
+      2,
+    );
+    await remove(started);
+    expect(runs).toEqual([2]);
+  },
+);
+
+it.each(twoWays)(
+  'refuses %s if the writes of the trigger depend on more records than a batch has',
+  async (_, remove) => {
+    const started = await start({ user: logMemberships }, 250);
+    await expect(remove(started)).rejects.toMatchObject({ code: 'referenced' });
+    expect([await started.left(), await started.logged()]).toEqual([[1, 1, 1, 250], []]);
+  },
+);
+
+it('fails the timer if a trigger deletes an owner with 250 memberships', async () => {
+  const started = await start({ user: keepOwners }, 250, 'owner');
+  await byTrigger(started);
+  await expect.poll(() => started.errors).toHaveLength(1);
+  expect(await started.left()).toEqual([1, 1, 1, 250]);
+});
+
+it('leaves a user to a timer if earlier deletes of the command have used the batch', async () => {
+  const { login, node, calls, add, id, logged } = await start({ user: logMemberships }, 197);
+  await login.addUser(node, { id: 'bob', name: 'Bob', email: 'bob@example.com' });
+  for (const key of 'abc') await add('member', { id: key, userId: 'bob' });
+  await calls.command('remove', ['user', id, 'bob']);
+  await expect.poll(logged).toEqual(['user of 197', 'user of 3']);
+});
+
+it('deletes each membership once if the trigger of its user deletes the organization', async () => {
+  const user: OnDelete = ({ db }, key) => {
+    for (const { organizationId } of membersOf(db, 'userId', key).values()) {
+      tableOf(db, 'organization').delete(String(organizationId));
+    }
+  };
+  const { calls, id, logged, b } = await start({ user, member: logUser }, 120);
+  await calls.command('remove', ['user', id]);
+  expect(await b.adapter.count({ model: 'organization' })).toBe(0);
+  expect(await logged()).toEqual(Array(120).fill('member Ann'));
+});
+
+it('control: triggers that count users and memberships end with the right counts', async () => {
+  const recount: OnDelete = ({ db }) =>
+    db.titles.set('counts', `${tableOf(db, 'user').count()} ${tableOf(db, 'member').count()}`);
+  const { calls, id, logged } = await start({ user: recount, member: recount }, 2);
+  await calls.command('remove', ['user', id]);
+  expect(await logged()).toEqual(['0 0']);
+});
+
+describe('an organization', () => {
+  const keepUsed: OnDelete = ({ db }, key) => {
+    if (membersOf(db, 'organizationId', key).first()) throw new Refused('used');
+  };
+
+  it.each([1, 250])('is refused because of its %i members', async (n) => {
+    const { calls, left } = await start({ organization: keepUsed }, n);
+    const removing = calls.command('remove', ['organization', 'acme']);
+    await expect(removing).rejects.toMatchObject({ code: 'used' });
+    expect(await left()).toEqual([1, 1, 1, n]);
+  });
+
+  it("control: is deleted by Better Auth's route, which removes the members itself", async () => {
+    const { b, cookie, left } = await start({ organization: keepUsed }, 1, 'owner');
+    requireSuccess(await b.ask('organization/delete', { organizationId: 'acme' }, cookie));
+    expect(await left()).toEqual([1, 1, 1, 0]);
+  });
+
+  it.each([1, 250])('is refused by the trigger of its team, which has %i members', async (n) => {
+    const keepTeams: OnDelete = ({ db }, key) => {
+      if (byIndex(tableOf(db, 'teamMember'), ['teamId'], key).count() > 0)
+        throw new Refused('used');
+    };
+    const { b, calls, add, left } = await start({ team: keepTeams }, 1);
+    await add('team', { id: 'red', organizationId: 'acme' });
+    await Promise.all(
+      Array.from({ length: n }, (_, at) => add('teamMember', { id: `${1e4 + at}`, teamId: 'red' })),
+    );
+    const removing = calls.command('remove', ['organization', 'acme']);
+    await expect(removing).rejects.toMatchObject({ code: 'used' });
+    expect(await b.adapter.count({ model: 'teamMember' })).toBe(n);
+    expect(await left()).toEqual([1, 1, 1, 1]);
+  });
+});
