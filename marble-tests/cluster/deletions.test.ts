@@ -1,5 +1,5 @@
 /** `history` of a table, and `export` with `--deleted` and `--tables`, on real archives. */
-import { readdirSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { concatMap, firstValueFrom } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -14,6 +14,7 @@ import { cleanUp, Run, temporaryFolder, until } from './cluster.js';
 const folder = temporaryFolder();
 const [address = ''] = await freeAddresses(1);
 const env = { RXRAFT_NODES: address, TMPDIR: temporaryFolder() };
+const entryPoint = new URL('../../dist/adapters/app/index.js', import.meta.url).href;
 const quiet = { timeoutMs: 60_000, onWarning: () => undefined };
 const placeOf = (name: string) => ({
   ...quiet,
@@ -162,6 +163,12 @@ describe('an app', () => {
     beforeAll(async () => {
       const node = startApp(gymOf(false), { ...placeOf('gym'), listen: address });
       await node.started;
+      writeFileSync(
+        join(folder, 'gym.mjs'),
+        `import { defineApp, table } from '${entryPoint}';
+        const any = { '~standard': { version: 1, validate: (value) => ({ value }) } };
+        export default defineApp({ user: any, tables: { tokens: table(any) } }).app({});`,
+      );
       return () => node.stop();
     }, 60_000);
 
@@ -180,6 +187,7 @@ describe('an app', () => {
       'export --deleted --from gym',
       'export --raw',
       'export --sqlite all.db',
+      'rehearse --app gym.mjs --from gym --export tokens',
       ...inCampaign(
         'export tokens ./tokens',
         'export --raw --from gym',

@@ -53,3 +53,19 @@ it.each(releasesWithRelay)(
     expect(await rxraft('get counts/seen')).toBe('2\n');
   },
 );
+
+it('a node of 0.6 is exported with a warning of secrets, and refuses --tables', async () => {
+  const [address = ''] = await freeAddresses(1);
+  const flags = ['--id', 'a', '--data', temporaryFolder(), '--listen', address];
+  releasesWithRelay[0]?.start(flags, 'marble-tests/releases/counter-app.mjs');
+  await untilReady([address]);
+  const rxraft = (line: string) => current.start([...line.split(' '), '--nodes', address]).ended;
+  await rxraft('run add 2 --as {"id":"ann"}');
+  const { code, stdout, stderr } = await rxraft('export');
+  expect([code, String(stdout), stderr]).toEqual([
+    0,
+    expect.stringContaining('"key":"all","record":2'),
+    expect.stringContaining('may have secrets'),
+  ]);
+  expect((await rxraft('export --tables counts')).stderr).toContain('upgrade all nodes');
+});
