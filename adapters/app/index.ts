@@ -50,6 +50,7 @@ export type {
   TableReader,
   TableWriter,
 } from './model/table.js';
+export type { ErrorContext } from './run/error-context.js';
 export type { Page, PageRequest } from './wire/page.js';
 export type {
   DefineTrigger,

@@ -111,7 +111,9 @@ describe('a page', () => {
     await node.disconnect(ann);
     await expect(client.command.add()).rejects.toMatchObject({ code: 'rxraft/unauthenticated' });
     expect(statuses).toEqual(['connecting', 'reconnecting', 'live', 'reconnecting', 'refused']);
-    expect(onError.mock.calls).toEqual([[new Error('down'), 'authenticate']]);
+    expect(onError.mock.calls).toEqual([
+      [new Error('down'), 'authenticate', { kind: 'authenticate' }],
+    ]);
   });
 
   it('is refused after a logout during authenticate', async () => {

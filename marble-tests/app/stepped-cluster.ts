@@ -6,7 +6,7 @@ import { Admin } from '../../adapters/app/admin/admin.js';
 import type { Sessions } from '../../adapters/app/live/sessions.js';
 import type { Identity } from '../../adapters/server/index.js';
 import type { ServerFrame } from '../../adapters/app/wire/frames.js';
-import type { App, AppError, ReadOnlyDatabase } from '../../adapters/app/index.js';
+import type { App, AppError, ErrorContext, ReadOnlyDatabase } from '../../adapters/app/index.js';
 import type { LocalApp } from '../../adapters/app/local.js';
 import type { Runtime } from '../../adapters/app/run/runtime.js';
 import { callerOf } from '../../adapters/app/model/users.js';
@@ -18,6 +18,7 @@ import { schedulerTime } from '../stepped-time.js';
 export class SteppedCluster<A extends App> extends AppCluster<A> {
   /** What `onError` has received. */
   readonly reported: string[];
+  readonly contexts: ErrorContext[];
   readonly virtual: VirtualTimeScheduler;
   readonly pass: SteppedTime['pass'];
   readonly until: SteppedTime['until'];
@@ -29,10 +30,14 @@ export class SteppedCluster<A extends App> extends AppCluster<A> {
   ) {
     const scheduler = new VirtualTimeScheduler(undefined, 0);
     const reported: string[] = [];
-    const onError = (error: unknown, source: string): void =>
-      void reported.push(`${source}: ${(error as Error).message}`);
+    const contexts: ErrorContext[] = [];
+    const onError = (error: unknown, source: string, context: ErrorContext): void => {
+      reported.push(`${source}: ${(error as Error).message}`);
+      contexts.push(context);
+    };
     super(definition, { ...options, scheduler, onError });
     this.reported = reported;
+    this.contexts = contexts;
     this.virtual = scheduler;
     const error = (): Error => new Error(`it does not happen. ${reported.join('\n')}`);
     const time = schedulerTime(scheduler, 20, { error });

@@ -150,7 +150,7 @@ function refusalOf({ report }: Runtime, clock: SchedulerLike, error: unknown): E
     throw error;
   }
   // The watchdog may stop this job, so `onError` runs after it.
-  if (isFault(error)) clock.schedule(() => report(error, 'an edit'));
+  if (isFault(error)) clock.schedule(() => report(error, 'an edit', { kind: 'edit' }));
   return triggerError(trigger, error);
 }
 

@@ -10,6 +10,7 @@ import { strictJson } from '../wire/json.js';
 import { procedureOf } from '../model/procedures.js';
 import { AppError, codes, isUnavailable, publicError } from '../wire/errors.js';
 import { cancelCall } from '../wire/frames.js';
+import type { Failure } from '../run/error-context.js';
 import type { Runtime } from '../run/runtime.js';
 import { isFault, jsonWarningOf } from '../run/runtime.js';
 import { commandTimes } from '../wire/time-limits.js';
@@ -45,7 +46,7 @@ interface Command extends Work {
 interface Ran {
   readonly outcomes: Outcome[];
   /** They are reported after the commit, because the batch may run again. */
-  readonly faults: [error: unknown, source: string][];
+  readonly faults: Failure[];
 }
 
 /** A batch in the queue of the leader. */
@@ -83,7 +84,7 @@ export class Commands {
         answer,
         revision: isStored ? state.store.revision : 0,
       }));
-      for (const [error, source] of faults) report(error, source);
+      for (const fault of faults) report(...fault);
       receiver.resolve(encodeOutcomes(all));
     };
     const reject = (error: unknown): void => {
@@ -180,8 +181,10 @@ export class Commands {
     const { name } = work.call;
     if (name === cancelCall) return done;
     const warn = jsonWarningOf(this.runtime, work.name);
+    let user: unknown;
     try {
-      const [user, input] = [plainValues.decode(batch.user), plainValues.decode(work.call.input)];
+      user = plainValues.decode(batch.user);
+      const input = plainValues.decode(work.call.input);
       if (name === disconnectCall && isTrusted) {
         draft.put(ownKeys.disconnect, textCodec.encode(input as string));
         return done;
@@ -200,7 +203,9 @@ export class Commands {
       return this.pipeline.attempt(work, () => draft.run('a command', limits.recordsRead, run));
     } catch (error) {
       if (isUnavailable(error)) throw error;
-      if (isFault(error)) faults.push([error, work.name]);
+      const kind = name.startsWith(presenceCall) ? 'presence' : 'command';
+      const failed = { kind, name: work.procedure || undefined, user } as const;
+      if (isFault(error)) faults.push([error, work.name, failed]);
       return failure(publicError(error, warn));
     }
   }

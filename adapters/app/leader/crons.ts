@@ -20,9 +20,10 @@ import type { Draft } from './draft.js';
 import { isHeldIn } from './hold.js';
 import type { NewId } from './timer-ids.js';
 import { hashOf } from './timer-ids.js';
-import type { Entry, Failure } from './timer-queue.js';
-import { pageOf, queueOf, timerChanges } from './timer-queue.js';
+import type { Entry } from './timer-queue.js';
+import { failedWorkOf, pageOf, queueOf, timerChanges } from './timer-queue.js';
 import { namesOf, procedureOf } from '../model/procedures.js';
+import type { Failure } from '../run/error-context.js';
 import type { Runtime } from '../run/runtime.js';
 import { cronTimes } from '../wire/time-limits.js';
 
@@ -112,14 +113,14 @@ function fireDue(app: App, pipeline: TransactionPipeline, draft: Draft): Failure
     const [key, timer] = entry;
     try {
       if (timer.cron?.isDeclared && !calendarIn(app, timer.name)) retire(draft, entry);
-      else if (!fire(app, draft, entry)) failures.push([backlogError(), name]);
+      else if (!fire(app, draft, entry)) failures.push([backlogError(), name, failedWorkOf(entry)]);
     } catch (cause) {
       // This leader lacks the name or the time zone. The cron is data, so it only waits.
       const error = errorMessage(cause).slice(0, 200);
       const lateMs = draft.now - (timer.cron as Repetition).next;
       const pauseMs = Math.min(Math.max(lateMs, cronTimes.retryMs.least), cronTimes.retryMs.most);
       timersOf(draft).set(key, { ...timer, at: draft.now + pauseMs, error });
-      if (error !== timer.error) failures.push([cause, name]);
+      if (error !== timer.error) failures.push([cause, name, failedWorkOf(entry)]);
     }
   }
   return failures;

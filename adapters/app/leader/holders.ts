@@ -106,7 +106,8 @@ export function expireHolders(
     return step$('').pipe(
       expand(({ next }) => (next === null ? EMPTY : step$(next))),
       tap(({ fault }) => {
-        if (fault && missed % checksPerReport === maxMissed) report(fault, expiryName);
+        if (fault && missed % checksPerReport === maxMissed)
+          report(fault, expiryName, { kind: 'presence' });
       }),
       catchError(() => EMPTY),
     );

@@ -74,7 +74,8 @@ class Migrator {
           return changed$.pipe(startWith(0), filter(result.awaited), take(1));
         }
         this.logTally();
-        this.runtime.report(result.error, 'a migration');
+        const name = state.openMigration(this.table);
+        this.runtime.report(result.error, 'a migration', { kind: 'migration', name });
         return this.pause$(result.failure).pipe(finalize(() => (hasPaused = true)));
       };
       return atDeadlines(this.node, {

@@ -26,6 +26,7 @@ import { onEach } from '../../replica/index.js';
 import { atDeadlines, toKey } from '../../store/index.js';
 import { Reader } from '../data/reader.js';
 import { AppError, codes } from '../wire/errors.js';
+import type { Failure } from '../run/error-context.js';
 import type { Runtime } from '../run/runtime.js';
 import { taskTimes } from '../wire/time-limits.js';
 import { plainValues } from '../model/users.js';
@@ -41,9 +42,10 @@ import { attemptTask, TaskStarter } from './task-attempt.js';
 import type { Lane } from './task-slots.js';
 import { singleLane, TaskSlots } from './task-slots.js';
 import { beginTurn, endTurn, nextTurn, sweepTurns } from './task-turns.js';
-import type { Cursor, Entry, Failure } from './timer-queue.js';
+import type { Cursor, Entry } from './timer-queue.js';
 import {
   cursorBefore,
+  failedWorkOf,
   isCurrent,
   isPassed,
   leaderWasLost,
@@ -232,7 +234,7 @@ export class Tasks {
     const [key, { name }] = entry;
     endTurn(draft, entry);
     if (!isCurrent(draft, entry))
-      return { failure: [error, `task ${name} (replaced or cancelled)`] };
+      return { failure: [error, `task ${name} (replaced or cancelled)`, failedWorkOf(entry)] };
     // Read it again: the task may have changed its input in place.
     const timer = timersOf(draft).get(key) as Timer;
     return { failure: recordFailure(this.runtime.app, draft, [key, timer], error) };

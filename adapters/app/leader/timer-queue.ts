@@ -12,6 +12,7 @@ import { RanTooLong } from '../run/run-limit.js';
 import type { Selection } from '../model/table.js';
 import { taskTimes, timerTimes } from '../wire/time-limits.js';
 import { messageWithTrigger } from '../run/blame.js';
+import type { FailedWork, Failure } from '../run/error-context.js';
 import { plainValues } from '../model/users.js';
 import type { Timer } from './context.js';
 import { setTimer, timersOf } from './context.js';
@@ -22,9 +23,6 @@ export type Entry = readonly [key: string, timer: Timer];
 
 /** A queue continues after this entry. Null: at its start. */
 export type Cursor = Entry | null;
-
-/** For `onError`, after the commit. */
-export type Failure = readonly [error: unknown, source: string];
 
 const defaults = { attempts: 20, backoffMs: timerTimes.backoffMs, timeoutMs: taskTimes.timeoutMs };
 /** A page ends at the first of them. A record costs one for each KiB. */
@@ -135,5 +133,12 @@ export function recordFailure(app: App, draft: Draft, entry: Entry, error: unkno
   }
   const total = attempts < allowed ? ` of ${allowed}` : '';
   const which = isLast ? 'last attempt' : `attempt ${attempts}${total}`;
-  return [error, `${queue} ${name} (${which})`];
+  return [error, `${queue} ${name} (${which})`, failedWorkOf(entry)];
+}
+
+/** For `onError`. */
+export function failedWorkOf([path, { queue, name, user, attempts }]: Entry): FailedWork {
+  const key = path.slice(path.indexOf('/') + 1);
+  if (queue === 'cron') return { kind: 'cron', name, user, key };
+  return { kind: queue === 'task' ? 'task' : 'timer', name, user, key, attempt: attempts };
 }

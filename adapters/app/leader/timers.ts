@@ -7,6 +7,7 @@ import { atDeadlines } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { Reader } from '../data/reader.js';
 import { AppError, codes, isUnavailable, Refused, WriteRefused } from '../wire/errors.js';
+import type { Failure } from '../run/error-context.js';
 import type { Runtime } from '../run/runtime.js';
 import { triggerOf } from '../run/blame.js';
 import { reachable } from '../model/users.js';
@@ -17,7 +18,7 @@ import { runCommand, timersOf } from './context.js';
 import type { Draft } from './draft.js';
 import { isHeldIn } from './hold.js';
 import { idsAfter } from './timer-ids.js';
-import type { Cursor, Entry, Failure } from './timer-queue.js';
+import type { Cursor, Entry } from './timer-queue.js';
 import {
   cursorBefore,
   isCurrent,

@@ -146,6 +146,6 @@ export class Pass {
       'The pass stays at this record, and tries again until it succeeds';
     const error = blame(triggerOf(cause) ?? name, new Error(text, { cause }));
     this.runtime.statistics.of(name)?.explain(`The pass has failed ${text}`);
-    this.runtime.report(error, `the pass of ${name}`);
+    this.runtime.report(error, `the pass of ${name}`, { kind: 'trigger', name });
   }
 }

@@ -100,7 +100,7 @@ export function attach(
       });
     };
     const fail = (error: unknown): void => {
-      report(error, 'authenticate');
+      report(error, 'authenticate', { kind: 'authenticate' });
       accept((peer) => peer.close(closeCodes.tryAgain, 'the server failed to check the login'));
     };
     const onRun = (run: LoginRun): void => {

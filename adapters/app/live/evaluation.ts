@@ -8,10 +8,12 @@ import type { Answer } from '../wire/answer.js';
 import { failure } from '../wire/answer.js';
 import { databaseOf } from '../data/database.js';
 import type { Reader, Reads } from '../data/reader.js';
-import type { Procedure } from '../model/define.js';
+import type { App, Procedure } from '../model/define.js';
+import { procedureOf } from '../model/procedures.js';
 import { isUnavailable, publicError } from '../wire/errors.js';
 import { partsOf, passGuards } from '../model/guards.js';
 import { strictJson } from '../wire/json.js';
+import type { FailedWork } from '../run/error-context.js';
 import type { Runtime } from '../run/runtime.js';
 import { isFault, jsonWarningOf } from '../run/runtime.js';
 import { parseInput, synchronous } from '../model/schema.js';
@@ -47,6 +49,11 @@ export interface Result extends Reads {
 
 /** The last one has the answer. In a `shared` query, the user's own guards come before it. */
 export type QueryResult = readonly Result[];
+
+/** For `onError`. */
+export function failedQueryOf(app: App, name: string, { user }: Caller): FailedWork {
+  return { kind: procedureOf(app, name)?.table === undefined ? 'query' : 'presence', name, user };
+}
 
 export function waiting(): Result {
   return { keys: [], ranges: [], cost: 0, endedAt: 0, tookMs: 0, isStale: false };

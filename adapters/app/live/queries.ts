@@ -12,10 +12,12 @@ import { AppError, codes } from '../wire/errors.js';
 import { partsOf } from '../model/guards.js';
 import { procedureOf } from '../model/procedures.js';
 import type { RanTooLong } from '../run/run-limit.js';
+import type { Caller } from '../model/users.js';
 import type { Runtime } from '../run/runtime.js';
 import { nodeTimes, queryTimes } from '../wire/time-limits.js';
 import { EarlierState } from './earlier-state.js';
 import { EqualValues } from './equal-values.js';
+import { failedQueryOf } from './evaluation.js';
 import type { LiveQuery } from './results.js';
 import { Results } from './results.js';
 import type { Batch, RoundHost } from './round.js';
@@ -118,14 +120,14 @@ export class Queries implements RoundHost {
   }
 
   /** Any page can claim this, so a name is reported only once a minute. */
-  onCrashed(name: string): AppError {
+  onCrashed(name: string, caller: Caller): AppError {
     const advice = 'check whether it ends its process, or runs out of memory';
     const text = `a page has lost two nodes during the query ${name}: ${advice}`;
     const error = new AppError(codes.aborted, text);
     const now = this.scheduler.now();
     if (now - (this.crashReportedAt.get(name) ?? -Infinity) < nodeTimes.warningMs) return error;
     this.crashReportedAt.set(name, now);
-    this.runtime.report(error, `query ${name}`);
+    this.runtime.report(error, `query ${name}`, failedQueryOf(this.runtime.app, name, caller));
     return error;
   }
 

@@ -10,7 +10,7 @@ import type { EarlierState } from './earlier-state.js';
 import { EarlierReader } from './earlier-state.js';
 import type { EqualValues } from './equal-values.js';
 import type { QueryResult, Result } from './evaluation.js';
-import { Evaluation, failed } from './evaluation.js';
+import { Evaluation, failed, failedQueryOf } from './evaluation.js';
 import type { LiveQuery, Moment, Results } from './results.js';
 import { isEndedBy } from './results.js';
 import type { StoppedQueries } from './stopped-queries.js';
@@ -151,7 +151,8 @@ export class Round implements Moment {
       const query = queries[at] as LiveQuery;
       const last = result?.at(-1);
       query.tookMs = result?.reduce((sum, { tookMs }) => sum + tookMs, 0) ?? 0;
-      if (last && 'fault' in last) report(last.fault, `query ${query.name}`);
+      if (last && 'fault' in last)
+        report(last.fault, `query ${query.name}`, failedQueryOf(app, query.name, query.caller));
       if (procedureOf(app, query.name)) timed(`query ${query.name}`, query.tookMs);
       if (!batch.stale.has(query)) return;
       if (leavesFor === undefined) batch.stale.delete(query);

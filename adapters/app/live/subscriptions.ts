@@ -82,7 +82,7 @@ export class Subscriptions implements Batch {
     this.remove(id);
     if (crashes >= maxCrashes) {
       reachable(host.runtime.app, 'query', name, caller);
-      throw host.queries.onCrashed(name);
+      throw host.queries.onCrashed(name, caller);
     }
     if (!caller.isTrusted && usage.subscriptions.used >= host.runtime.limits.subscriptions) {
       return this.shortage(id, 'subscriptions', 0);

@@ -59,6 +59,11 @@ export interface Caller {
   readonly isBelowAdmin?: boolean;
 }
 
+/** May be the whole user. Throws what the option `userId` throws. */
+export function identityOf(app: App, user: unknown): unknown {
+  return app.userId?.(user) ?? (user as { id?: unknown } | null)?.id ?? user;
+}
+
 /** Throws a TypeError if the user is invalid. */
 export function callerOf(app: App, given: unknown, isTrusted: boolean): Caller {
   const invalid = (issue: string): TypeError => new TypeError(`the user is invalid: ${issue}`);
@@ -66,7 +71,7 @@ export function callerOf(app: App, given: unknown, isTrusted: boolean): Caller {
   if (issues.length > 0) {
     throw invalid(`${summaryOf(issues)[0]}. Pass only its data, or let its schema strip the rest`);
   }
-  const id = app.userId?.(user) ?? (user as { id?: unknown } | null)?.id ?? user;
+  const id = identityOf(app, user);
   const encodedUser = plainValues.encode(user);
   const copy = freeze(plainValues.decode(encodedUser));
   return { user: copy, encodedUser, id: JSON.stringify(id ?? null, withSortedFields), isTrusted };

@@ -5,7 +5,6 @@ import { atTheCall } from '../../replica/index.js';
 import type { OpenPageFile } from '../../store/index.js';
 import { AppState } from '../data/app-state.js';
 import type { App } from '../model/define.js';
-import type { OnError } from '../wire/errors.js';
 import { AppError, codes, isUnavailable } from '../wire/errors.js';
 import type { Watchdog } from './run-limit.js';
 import { RunLimit } from './run-limit.js';
@@ -13,6 +12,8 @@ import type { Ending } from './statistics.js';
 import { Statistics } from './statistics.js';
 import { nodeTimes, runTimes } from '../wire/time-limits.js';
 import { sourceOf } from './blame.js';
+import type { Failure, OnError } from './error-context.js';
+import { contextOf } from './error-context.js';
 import type { UserLimits } from '../model/users.js';
 import { userLimitsOf } from '../model/users.js';
 import { ConfigError } from '../../../lib/config.js';
@@ -21,7 +22,7 @@ import { stripControlChars } from '../../codec/text.js';
 export interface RuntimeOptions {
   /**
    * Receives the exceptions of the app's code, but a `Refused` only if a timer or task fails with
-   * it. Default: `onWarning`.
+   * it. Its third argument, an `ErrorContext`, says whose work has failed. Default: `onWarning`.
    */
   readonly onError?: OnError;
   /** Default: see `UserLimits`. */
@@ -39,7 +40,7 @@ export interface Runtime {
   readonly limits: UserLimits;
   readonly statistics: Statistics;
   /** Never throws. */
-  readonly report: OnError;
+  readonly report: (...failure: Failure) => void;
   readonly warn: (text: string) => void;
   /** Warns of each subject only once. The app's definition must limit the subjects. */
   readonly warnOnce: (subject: string, text: string) => void;
@@ -74,9 +75,9 @@ export function runtimeOf(app: App, options: RuntimeOptions, settings: RuntimeSe
   const { maxStateBytes, warn, now, watchdog, commitsEach } = settings;
   const runLimit = new RunLimit(warn, watchdog, options.maxRunMs);
   const { onError = (error, source) => warn(`${source} has failed: ${describe(error)}`) } = options;
-  const report: OnError = (error, source) => {
+  const report: Runtime['report'] = (error, source, work) => {
     try {
-      onError(error, sourceOf(error, source));
+      onError(error, sourceOf(error, source), contextOf(app, work));
     } catch (failure) {
       console.error(failure);
     }

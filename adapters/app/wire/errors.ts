@@ -139,6 +139,3 @@ export function publicError(error: unknown, warn?: (text: string) => void): AppE
   if (warning !== undefined) warn?.(warning);
   return error;
 }
-
-/** Receives an exception of the app's code. `source`: such as `command hold`. */
-export type OnError = (error: unknown, source: string) => void;

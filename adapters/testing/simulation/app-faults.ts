@@ -4,7 +4,7 @@ import { lastValueFrom, pipe } from 'rxjs';
 import type { NodeId } from '../../../lib/position.js';
 import type { AppState } from '../../app/data/app-state.js';
 import type { App } from '../../app/model/define.js';
-import type { OnError } from '../../app/wire/errors.js';
+import type { OnError } from '../../app/run/error-context.js';
 import type { Sessions } from '../../app/live/sessions.js';
 import { duplication, latency, loss } from '../../network/memory-network.js';
 import { AppCluster } from '../app-cluster.js';

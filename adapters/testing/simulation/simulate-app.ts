@@ -4,7 +4,7 @@ import type { Api, Calls, Target } from '../../app/client/api.js';
 import { apiOf, targetOf } from '../../app/client/api.js';
 import type { AppState } from '../../app/data/app-state.js';
 import type { App } from '../../app/model/define.js';
-import type { OnError } from '../../app/wire/errors.js';
+import type { OnError } from '../../app/run/error-context.js';
 import { isUnavailable, Refused } from '../../app/wire/errors.js';
 import type { LocalApp, UserOf } from '../../app/local.js';
 import { readOnce } from '../../app/data/read.js';

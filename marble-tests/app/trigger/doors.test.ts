@@ -113,6 +113,7 @@ it('sees the presence of a dead node expire, and can hold back a single record',
   await shop.pass(9000);
   await shop.expectTotal(1);
   expect(shop.reported).toEqual(['trigger picky, in the expiry of a presence: stay']);
+  expect(shop.contexts).toEqual([{ kind: 'presence' }]);
   isPicky = false;
   await shop.pass(2000);
   await shop.expectTotal(0);
