@@ -1,6 +1,6 @@
 /** An app as the program of its node uses it. */
 import type { Observable } from 'rxjs';
-import { first } from 'rxjs';
+import { defer, delayWhen, dematerialize, first, materialize, of, raceWith } from 'rxjs';
 import { observablePromise } from '../clock/virtual-time.js';
 import type { Machine, NodeHandle, StartedNode } from '../replica/index.js';
 import { handleOf } from '../replica/index.js';
@@ -10,7 +10,7 @@ import { readTables } from './data/read.js';
 import { disconnectCall } from './leader/calls.js';
 import type { CallAs } from './leader/task-attempt.js';
 import type { CallOptions } from './live/call-options.js';
-import { callOptionsOf } from './live/call-options.js';
+import { abortOf, callOptionsOf } from './live/call-options.js';
 import type { Change } from './live/changes.js';
 import { changesOf } from './live/changes.js';
 import { localCalls } from './live/local-calls.js';
@@ -39,8 +39,8 @@ export interface LocalApp<A extends App> extends NodeHandle, Api<A, false> {
     ((user: UserOf<A>) => Api<A, boolean>);
   /**
    * Reads the tables once. The read is linearizable: it sees each write that was acknowledged
-   * before the call, on any node. It waits up to `timeoutMs` for a migration of a table that it
-   * uses. Rejects with a RequestError.
+   * before the call, on any node. It waits up to `timeoutMs` for a majority, or for a migration of
+   * a table that it uses. Rejects with a RequestError, such as NotLeader.
    */
   readonly read: <Part>(
     selector: (db: ReadOnlyDatabase<A['tables']>) => Part,
@@ -67,10 +67,18 @@ export function assembleApp<A extends App>(
   start: (machine: Machine) => StartedNode,
 ): { readonly local: LocalApp<A>; readonly sessions: Sessions } {
   // A task is a client of its own node.
-  const callAs: CallAs = (user, name, input) => {
+  const callAs: CallAs = (user, name, input, signal) => {
     const calls = localCalls(sessions, serverFor(user));
     if (procedureOf(runtime.app, name)?.kind !== 'query') return calls.command(name, input);
-    return observablePromise(calls.query(name, input).pipe(first()), node.scheduler);
+    // The task has its own time limit, so its query waits for as long as the attempt lasts.
+    const aborted$ = defer(() => (signal.aborted ? of(null) : abortOf(signal)));
+    const late$ = calls.late$.pipe(
+      materialize(),
+      delayWhen(() => aborted$),
+      dematerialize(),
+    );
+    const value$ = calls.query(name, input).pipe(first(), raceWith(late$));
+    return observablePromise(value$, node.scheduler);
   };
   const machine = appMachine(runtime, callAs);
   const { node, ended } = start(machine);

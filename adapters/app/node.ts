@@ -64,8 +64,8 @@ export interface AppNode<A extends App> extends LocalApp<A> {
 /**
  * Starts a node of an app. Throws a ConfigError; `started` rejects with any later error.
  *
- * If your routes send commands, set `timeoutMs`. Without it, a command waits behind other commands
- * without a time limit. Await `stop()` before the process ends.
+ * If your routes call the app, set `timeoutMs`. Without it, a command waits behind other commands,
+ * and `preload` for a majority, without a time limit. Await `stop()` before the process ends.
  *
  * @example
  * ```ts

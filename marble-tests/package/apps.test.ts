@@ -1,5 +1,5 @@
 /** Compiles the files in the guide to apps, and runs them on real nodes. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import type { IncomingMessage, RequestListener } from 'node:http';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
@@ -53,6 +53,7 @@ const load = <T>(name: string): Promise<T> =>
   import(/* @vite-ignore */ files.get(name) ?? '') as Promise<T>;
 const plain = () => load<Record<'mine' | 'hold', (id?: string) => Observable<unknown>>>('plain');
 const ann = { id: 'ann' };
+const getMine = { url: '/seats/mine', headers: { cookie: ann.id } };
 
 class AnnsSocket extends WebSocket {
   constructor(url: string) {
@@ -203,5 +204,17 @@ describe('in an empty folder', () => {
     const { fastify } = await load<{ fastify: FastifyInstance }>('fastify');
     onTestFinished(() => fastify.close());
     expect(await firstValueFrom((await plain()).mine())).toEqual([]);
+    expect((await fastify.inject(getMine)).json()).toEqual([]);
+    expect((await fastify.inject('/seats/mine')).statusCode).toBe(401);
+  });
+
+  it('answers a GET with 503 if its node has no majority', async () => {
+    const [a, b, c] = await freeAddresses(3);
+    const options = `timeoutMs: 200, id: 'a', nodes: ${JSON.stringify({ a, b, c })}`;
+    const code = readFileSync(files.get('fastify') ?? '', 'utf8');
+    const alone = code.replace('timeoutMs: 10_000', options);
+    const { fastify } = await guide.start<{ fastify: FastifyInstance }>(alone, 'alone');
+    onTestFinished(() => fastify.close());
+    expect((await fastify.inject(getMine)).statusCode).toBe(503);
   });
 });

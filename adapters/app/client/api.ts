@@ -59,6 +59,8 @@ export interface Calls {
   ): Observable<unknown>;
   /** On a node: those of its program. */
   readonly procedures?: Procedures;
+  /** On a node: errors when a caller that takes one value of a query has waited too long. */
+  readonly late$?: Observable<never>;
 }
 
 export interface PageCalls extends Calls {

@@ -1,6 +1,6 @@
 /** Reads a query once, for a page that the server renders. */
 import type { Observable } from 'rxjs';
-import { firstValueFrom, throwIfEmpty } from 'rxjs';
+import { firstValueFrom, NEVER, raceWith, throwIfEmpty } from 'rxjs';
 import { targetOf } from './api.js';
 import { typedCopy } from './inputs.js';
 import type { PagedOptions } from './paged.js';
@@ -16,10 +16,11 @@ export interface Preloaded<Value> {
 const advice = 'preload needs a query of a running node, such as node.as(user).query.name';
 
 /**
- * Reads a query once on the server, for `usePreloadedQuery`. For a list, pass `{ size }` as
- * `options`, and give the result to `usePagedQuery` as its option `preloaded`.
+ * Reads a query once on the server, for a route or for `usePreloadedQuery`. For a list, pass
+ * `{ size }` as `options`, and give the result to `usePagedQuery` as its option `preloaded`.
  *
- * Rejects as the query does.
+ * Rejects as the query does. If `startApp` was given a `timeoutMs`, a query of that node rejects
+ * with `rxraft/unavailable` after waiting that long, as for a majority or a migration.
  *
  * @example
  * ```ts
@@ -40,6 +41,11 @@ export async function preload<Args extends unknown[], Value>(
   const { name, calls } = target;
   const atCall = typedCopy(input);
   const value$ = calls.query(name, atCall, firstPage(options as PagedOptions));
-  const value = await firstValueFrom(value$.pipe(throwIfEmpty(() => new TypeError(advice))));
+  const value = await firstValueFrom(
+    value$.pipe(
+      throwIfEmpty(() => new TypeError(advice)),
+      raceWith(calls.late$ ?? NEVER),
+    ),
+  );
   return { name, input: atCall, value: value as Value };
 }

@@ -2,12 +2,14 @@
 import { filter, merge, observeOn, take, timer } from 'rxjs';
 import type { Receiver } from '../../clock/virtual-time.js';
 import { promiseOf } from '../../clock/virtual-time.js';
+import { NotLeader } from '../../errors.js';
 import type { ReadOptions, ReplicaNode } from '../../replica/index.js';
 import { AppError, codes } from '../wire/errors.js';
 import type { AppState } from './app-state.js';
 import { NotLoaded } from './app-state.js';
 import { databaseOf } from './database.js';
 import { unreadinessOf } from './notices.js';
+import { overdue } from './overdue.js';
 import { Reader } from './reader.js';
 
 /** If the selector has to wait for a migration or a new index, it runs again after that. */
@@ -48,8 +50,27 @@ export function readTables<Part>(
       reject: (error) => receiver.reject(error),
     };
     if (how?.consistency === 'stale') client.readStale(confirmed);
-    else client.read(confirmed);
+    else confirm(node, confirmed);
   }, scheduler);
+}
+
+/** A leader that has announced slow code may be silent for much longer than `timeoutMs`. */
+function confirm(node: ReplicaNode, receiver: Receiver<null>): void {
+  if (!node.options.timeoutMs) return node.client.read(receiver);
+  const waiting = overdue(node).subscribe(() => {
+    const error = new NotLeader(node.tracker.leader$.value);
+    error.message = `no leader has confirmed the read of ${node.options.id} within timeoutMs`;
+    receiver.reject(error);
+  });
+  const end = (settle: () => void): void => {
+    if (waiting.closed) return;
+    waiting.unsubscribe();
+    settle();
+  };
+  node.client.read({
+    resolve: () => end(() => receiver.resolve(null)),
+    reject: (error) => end(() => receiver.reject(error)),
+  });
 }
 
 export function readOnce<Part>(

@@ -15,7 +15,12 @@ import { reachable } from '../model/users.js';
 import type { Timer } from './context.js';
 import { optionsOf } from './timer-queue.js';
 
-export type CallAs = (user: unknown, name: string, input: unknown) => Promise<unknown>;
+export type CallAs = (
+  user: unknown,
+  name: string,
+  input: unknown,
+  signal: AbortSignal,
+) => Promise<unknown>;
 
 /** Completes or errors as the task does. */
 export function attemptTask(
@@ -29,7 +34,7 @@ export function attemptTask(
   const work = (signal: AbortSignal): ObservableInput<unknown> => {
     const task = reachable(runtime.app, 'task', name, { user, isTrusted: true });
     const run = (target: Procedure | string, input?: unknown): Promise<unknown> =>
-      callAs(user, namesOf(runtime.app, target)[0], input);
+      callAs(user, namesOf(runtime.app, target)[0], input, signal);
     const context = { user, idempotencyKey, attempt, cronTime, signal, run };
     const result = task.run(context, parseInput(task.input, timer.input));
     const isAsync =

@@ -1,9 +1,10 @@
 /** The commands and queries of a caller in the node's own process. */
-import { defer, Observable } from 'rxjs';
+import { defer, map, Observable } from 'rxjs';
 import { observablePromise } from '../../clock/virtual-time.js';
 import { errorMessage } from '../../errors.js';
 import { validateRequestId } from '../../replica/index.js';
 import type { Calls } from '../client/api.js';
+import { overdue } from '../data/overdue.js';
 import { outcomeRevision } from '../leader/outcomes.js';
 import { procedureOf } from '../model/procedures.js';
 import type { Caller } from '../model/users.js';
@@ -20,12 +21,17 @@ import type { Sessions } from './sessions.js';
 
 type Frame = Exclude<ServerFrame, { type: 'pong' }>;
 
+function throwLate(): never {
+  const cause = 'the node is overloaded, or waits for a majority, its data or a migration';
+  throw new AppError(codes.unavailable, `the query has no value within timeoutMs: ${cause}`);
+}
+
 /** Uses the frames of a page, so that the server gets the same values in the same order. */
 export function localCalls(
   sessions: Sessions,
   caller: Caller,
   { signal, requestId }: CallOptions = {},
-): Calls {
+): Required<Calls> {
   const {
     node: { scheduler, tracker },
     ended$,
@@ -104,5 +110,6 @@ export function localCalls(
       );
     },
     procedures: sessions.runtime.app.procedures,
+    late$: defer(() => overdue(sessions.node)).pipe(map(throwLate)),
   };
 }

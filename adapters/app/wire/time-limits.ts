@@ -33,6 +33,8 @@ export const patienceTimes = {
 export const nodeTimes = {
   /** A full or leaderless log has usually recovered after this time. */
   retryMs: 100,
+  /** A read may get its answer this long after `timeoutMs`: enough for a round of heartbeats. */
+  lateAnswerMs: 200,
   /** A node that stops waits this long for its last writes, which may lack a majority. */
   stopMs: second,
   /** Pages can cause some warnings at any rate, so each is repeated only after this time. */
