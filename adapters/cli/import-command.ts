@@ -28,9 +28,11 @@ The import stops at the first line that is refused. With --missing, it goes
 on, and names such lines and those that differ from the stored record.
 
 --triggers says what the triggers of the tables do:
-  all     they run, as for any write. This is the default, for new data
+  all     they run, as for any write: for new data
   writes  they write records, but schedule and cancel nothing: for lost records
   none    they do not run: for a copy that includes their results
+Without the flag, they run as with all, but the import stops before a trigger
+changes another table that it has filled, because a total could count twice.
 
 The exact rules are in docs/reference/import-and-export.md.
 `;

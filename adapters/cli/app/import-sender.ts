@@ -23,9 +23,10 @@ export class ImportSender {
   /** A node or its leader is older, and takes only plain edits. */
   private isPlain = false;
 
+  /** `triggers`: the default is like `all`, but stops before it may double a total. */
   constructor(
     private readonly client: AdminClient,
-    private readonly triggers: TriggerMode,
+    private readonly triggers: TriggerMode | undefined,
   ) {}
 
   /** Applies the first edits. Rejects as `AdminClient` does. */
@@ -39,7 +40,7 @@ export class ImportSender {
     for (const { table } of edits.slice(0, edited.count)) this.tables.add(table);
     this.progress = edited.progress ?? this.progress;
     this.effects = sumOfEffects([...this.effects, ...(edited.effects ?? [])]);
-    return edited;
+    return this.triggers === 'all' ? this.goOn(edited) : edited;
   }
 
   /** A sentence for each line. */
@@ -64,8 +65,18 @@ export class ImportSender {
     return lines.map((line) => `${line}.`);
   }
 
+  /**
+   * A leader stops before a trigger changes a table that the import has filled. The next part
+   * begins with that line, and names no table as filled. A leader of 0.6 then goes on, too.
+   */
+  private goOn(edited: Edited): Edited {
+    this.progress &&= { ...this.progress, stored: [], equal: [] };
+    const isStopped = edited.error?.code === adminCodes.doubling && edited.count > 0;
+    return isStopped ? { ...edited, error: undefined } : edited;
+  }
+
   private async ask(edits: Edit<string>[]): Promise<Edited> {
-    const { client, triggers } = this;
+    const { client, triggers = 'all' } = this;
     if (this.isPlain) return client.ask({ type: 'edit', edits });
     try {
       return await client.ask({ type: 'import', edits, triggers, progress: this.progress });

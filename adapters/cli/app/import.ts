@@ -56,7 +56,7 @@ export interface ImportOptions extends MissingOptions {
   /** Reads plain rows for that table. Default: the lines of an export. */
   readonly rows?: RowFlags | undefined;
   readonly keepsUnknown?: boolean | undefined;
-  /** Default `all`. */
+  /** The default is like `all`, but stops before it may double a total. */
   readonly triggers?: TriggerMode | undefined;
   /** Those of the app. */
   readonly tables?: readonly TableSummary[];
@@ -67,6 +67,11 @@ const linesPerTurn = 50;
 
 /** What a leader of 0.4 answers to `skipsExisting`. */
 const oldRefusal = 'the record exists already';
+
+/** The command of 0.6 stops even with this flag, so the leader's advice does not name it. */
+const seedHint =
+  '. If the triggers must change those records, as orders reduce an opening stock, import the ' +
+  'rest with --triggers all';
 
 /** Reads `[table] [file]`. */
 export async function importRecords(
@@ -105,7 +110,7 @@ export class RecordImport implements ImportJob {
     private readonly client: AdminClient,
     private readonly options: ImportOptions = {},
   ) {
-    this.sender = new ImportSender(client, options.triggers ?? 'all');
+    this.sender = new ImportSender(client, options.triggers);
     this.rest = new Rest(options.restFile, () => this.plainRows?.preamble);
   }
 
@@ -179,9 +184,9 @@ export class RecordImport implements ImportJob {
     const text = `${nameOf(line)}: ${this.plainRows ? rowRefusalOf(error) : refusalOf(error)}`;
     const isOld = error.code === adminCodes.conflict && error.message === oldRefusal;
     if (!this.options.isMissingOnly || stoppingCodes.includes(error.code) || isOld) {
-      throw new InputError(
-        `${describeLine(line.line, line.row)}: ${text}${isOld ? upgradeHint : ''}`,
-      );
+      const maySeed = error.code === adminCodes.doubling && this.options.triggers === undefined;
+      const hint = isOld ? upgradeHint : maySeed ? seedHint : '';
+      throw new InputError(`${describeLine(line.line, line.row)}: ${text}${hint}`);
     }
     line.left = ['refused', text];
     this.last = line;

@@ -54,13 +54,47 @@ it.each([0, 600])('stops before it doubles a total, %i lines later, and again', 
   const file = `totals/all=300 ${between}orders/a=100 orders/b=200`;
   for (const options of [missing, missing, {}]) {
     expect(await load(file, options)).toMatch(
-      /^FAILS line \d+: orders\/a: .* change totals, .* --triggers none\nImported/,
+      /^FAILS line \d+: orders\/a: .* change totals, .* --triggers none.*\nImported/,
     );
   }
   expect(await load(file, { triggers: 'none' })).toMatch(
     /^The triggers of orders \(revenue\) did not run.\nImported/,
   );
   expect(await total()).toBe(300);
+});
+
+it('goes on with --triggers all, which only the stop of the default names', async () => {
+  const { load, total } = await start();
+  const file = 'totals/all=10 orders/a=1 totals/other=5 orders/b=2 orders/c=4';
+  expect(await load(file)).toMatch(/^FAILS line 2: .* --triggers none\. .* --triggers all\n/);
+  expect(await load(file, { triggers: 'writes' })).toMatch(/^FAILS line 2: .* --triggers none\n/);
+  expect(await total()).toBe(10);
+  expect((await load(file, { triggers: 'all' })).split('\n')).toEqual([
+    'Triggers wrote to totals 3 times.',
+    'Warning: the file has totals, which triggers changed: check for doubled totals.',
+    'Imported 5 records',
+  ]);
+  expect(await total()).toBe(17);
+});
+
+it.each([0, 600])('adds each order once with --missing --triggers all, after %i', async (gap) => {
+  const { load, total } = await start();
+  const between = Array.from({ length: gap }, (_, at) => `wallets/${at}=1 `).join('');
+  const file = `totals/all=10 ${between}orders/a=1 orders/b=2`;
+  await load('totals/all=10');
+  expect(await load(file, { isMissingOnly: true })).toMatch(/^FAILS/);
+  for (const count of [2, 0]) {
+    const printed = await load(file, { isMissingOnly: true, triggers: 'all' });
+    expect(printed).toMatch(new RegExp(`^Imported ${count} records`, 'm'));
+    expect(await total()).toBe(13);
+  }
+});
+
+it('still stops at the refusal of a schema with --triggers all', async () => {
+  const { load, total } = await start();
+  const file = 'totals/all=10 orders/a=1 {"table":"orders","key":"b","record":"x"}\norders/c=2';
+  expect(await load(file, { triggers: 'all' })).toContain('FAILS line 3: orders/b');
+  expect(await total()).toBe(11);
 });
 
 it('goes on if the total has lost the records, too, or if the trigger changes nothing', async () => {
