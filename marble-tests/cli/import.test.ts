@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { expect, it, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { Import } from '../../adapters/cli/import/keys.js';
 import { runImport } from '../../adapters/cli/import/run.js';
 import { toText } from '../../adapters/cli/json.js';
@@ -80,10 +80,27 @@ it('lets --rest replace no file with lines, unless that file is the input', asyn
   const folder = newFolder();
   const [input, earlier, empty] = [join(folder, 'a'), join(folder, 'b'), join(folder, 'c')];
   for (const file of [input, earlier, empty]) writeFileSync(file, file === empty ? '' : good);
-  const job = { summary: 'Done', notes: [], run: vi.fn(() => Promise.resolve()) };
+  const job = { summary: 'Done', notes: [], isEmpty: false, run: vi.fn(() => Promise.resolve()) };
   await expect(runImport(job, input, earlier)).rejects.toThrow('give --rest a new file');
   expect(job.run).not.toHaveBeenCalled();
   for (const rest of [`${folder}/./a`, empty, join(folder, 'new')])
     await runImport(job, input, rest);
   expect(job.run).toHaveBeenCalledTimes(3);
+});
+
+it.each([
+  ['', 'Warning: the input has no rows.\nImported 0 keys.\n'],
+  ['\ufeff\r\n', 'Warning: the input has no rows.\nImported 0 keys.\n'],
+  [good, 'Imported 1 key.\n'],
+  [
+    '{"key":"a","value":"","expiresAt":1e12}',
+    'Imported 0 keys, and skipped 1 key that had expired.\n',
+  ],
+])('succeeds for the file %j, and prints %j', async (text, printed) => {
+  const file = join(newFolder(), 'keys.jsonl');
+  writeFileSync(file, text);
+  const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  onTestFinished(() => write.mockRestore());
+  await runImport(new Import({ transaction: vi.fn() }), file);
+  expect(write.mock.calls.map(([line]) => line).join('')).toBe(printed);
 });

@@ -6,6 +6,7 @@ import { stoppingCodes } from '../../app/admin/edits.js';
 import { adminCodes } from '../../app/admin/errors.js';
 import type { TableSummary } from '../../app/admin/reads.js';
 import { requireRoom, toTagged } from '../../app/admin/record-text.js';
+import type { Fields } from '../../app/data/rows.js';
 import { presenceKey } from '../../app/leader/holders.js';
 import type { TriggerMode } from '../../app/model/migration.js';
 import type { ErrorFields } from '../../app/wire/errors.js';
@@ -129,6 +130,10 @@ export class RecordImport implements ImportJob {
     return [...(this.plainRows?.warnings ?? []), ...triggers, ...presence, ...this.rest.notes];
   }
 
+  get isEmpty(): boolean {
+    return this.count + this.left + this.presence.size === 0;
+  }
+
   run(input: AsyncIterable<Buffer>): Promise<void> {
     return this.rest.run({
       summary: () => this.summary,
@@ -181,7 +186,9 @@ export class RecordImport implements ImportJob {
 
   /** Throws an InputError, unless the import goes on. */
   private onRefused(line: ValidLine, error: ErrorFields): void {
-    const text = `${nameOf(line)}: ${this.plainRows ? rowRefusalOf(error) : refusalOf(error)}`;
+    const { plainRows } = this;
+    const refusal = plainRows ? rowRefusalOf(error, line.edit, plainRows) : refusalOf(error);
+    const text = `${nameOf(line)}: ${refusal}`;
     const isOld = error.code === adminCodes.conflict && error.message === oldRefusal;
     if (!this.options.isMissingOnly || stoppingCodes.includes(error.code) || isOld) {
       const maySeed = error.code === adminCodes.doubling && this.options.triggers === undefined;
@@ -275,11 +282,15 @@ function nameOf({ edit }: ValidLine): string {
   return pathOf(edit).slice(0, 200);
 }
 
-function rowRefusalOf(error: ErrorFields): string {
+function rowRefusalOf(error: ErrorFields, edit: SetEdit, rows: PlainRows): string {
   const text = stripControlChars(error.message);
   if (error.code === adminCodes.unknownField) {
     return `${text}. See --rename, --ignore and --keep-unknown`;
   }
   if (error.code !== codes.invalid) return refusalOf(error);
-  return `${text}. Correct the row, or see --types, --rename and --ignore`;
+  const record = JSON.parse(edit.record) as Fields;
+  const [remedy = 'Correct the row, or see --types, --rename and --ignore'] = Object.entries(record)
+    .filter(([field]) => text.includes(`: ${field}: `) || text.includes(`; ${field}: `))
+    .flatMap(([field, value]) => rows.remedyOf(field, value) ?? []);
+  return `${text}. ${remedy}`;
 }

@@ -72,6 +72,11 @@ export class Import implements ImportJob {
     return this.rest.notes;
   }
 
+  get isEmpty(): boolean {
+    const { keys, expired, left } = this.done;
+    return keys + expired + left === 0;
+  }
+
   run(input: AsyncIterable<Buffer>): Promise<void> {
     const { done, options } = this;
     return this.rest.run({

@@ -12,7 +12,8 @@ import type { Position } from './position.js';
 import type { RowFlags } from './row-flags.js';
 import { beyondIntegers, quoted, refuse, shortestOf } from './scalars.js';
 import { Shape } from './shape.js';
-import { isJsonNumber, Values } from './values.js';
+import { timeRemedyOf } from './time-remedy.js';
+import { emptyQuotes, isJsonNumber, Values } from './values.js';
 
 type Row<Value> = readonly (readonly [name: string, cell: Value])[];
 type Convert<Value> = (cell: Value, shape: Shape) => unknown;
@@ -22,6 +23,7 @@ const seenKeys = { maxBytes: 512 << 20, bytesEach: 64 };
 
 const textShape = new Shape({ type: 'string' });
 const noKey = 'each row needs a text or a number here, as its key';
+const quotesRemedy = `If ${emptyQuotes} means no value, give --null '${emptyQuotes}'`;
 
 export class PlainRows {
   private readonly shape: Shape;
@@ -35,6 +37,7 @@ export class PlainRows {
   private readonly notes = new Map<string, string>();
   private keyBytes = 0;
   private isRead = false;
+  private isCsv = false;
   private header: Uint8Array = new Uint8Array();
 
   constructor(
@@ -75,17 +78,28 @@ export class PlainRows {
   /** The position is that of the last row that it has yielded, or of the fault that it throws. */
   async *read(input: AsyncIterable<Buffer>): AsyncGenerator<FileRow> {
     const { head, chunks } = await openUtf8(input, this.flags.encoding);
-    yield* /^\s*[[{]/.test(head) ? this.ofJson(chunks) : this.ofCsv(head, chunks);
+    this.isCsv = !/^\s*[[{]/.test(head);
+    yield* this.isCsv ? this.ofCsv(head, chunks) : this.ofJson(chunks);
     this.isRead = true;
+  }
+
+  /** Names the flag that may help if the schema has refused a field. The value has tags. */
+  remedyOf(field: string, value: unknown): string | undefined {
+    const { rename = [], types } = this.flags;
+    const [column = field] = [...rename].find(([, each]) => each === field) ?? [];
+    if (value !== '')
+      return timeRemedyOf(column, value, this.shape.field(field), types?.get(column));
+    return this.isCsv && !this.flags.null && this.mayLackText(column) ? quotesRemedy : undefined;
   }
 
   private async *ofJson(chunks: AsyncIterable<Buffer>): AsyncGenerator<FileRow> {
     const { flags, values } = this;
     const unread = new Set(flags.ignore?.filter((name) => name !== flags.key));
+    const nullText = flags.null === emptyQuotes ? '' : flags.null;
     const convert: Convert<unknown> = (json, shape) => {
       const value = values.ofJson(json, shape);
-      if (flags.null && /^(string|number)$/.test(typeof value) && String(value) === flags.null) {
-        this.note('null', `${quoted(flags.null)} was kept: in JSON, write null for no value.`);
+      if (flags.null && /^(string|number)$/.test(typeof value) && String(value) === nullText) {
+        this.note('null', `${quoted(nullText)} was kept: in JSON, write null for no value.`);
       }
       return value;
     };
@@ -110,7 +124,7 @@ export class PlainRows {
         values.beginRow();
         const row = cells();
         if (row.indented.length > 0) this.checkSpaces(row, dialect.isSpaced);
-        if (row.isAllQuoted) this.checkEmptyTexts(row);
+        if (row.isAllQuoted && flags.null !== emptyQuotes) this.checkEmptyTexts(row);
         return this.recordOf(row.named, convert);
       };
       yield { read, bytes };
@@ -137,11 +151,16 @@ export class PlainRows {
 
   private checkEmptyTexts({ named }: Cells): void {
     for (const [name, cell] of named) {
-      if (cell !== '' || this.ignored.has(name)) continue;
-      const { allowsText, allowsNull, isRequired } = this.shapeOf(name);
-      if (!allowsText || (isRequired && !allowsNull)) continue;
-      this.note('quotes', `${quoted(name)} is the empty text. For no value, write no quotes.`);
+      if (cell !== '' || this.ignored.has(name) || !this.mayLackText(name)) continue;
+      const remedy = this.flags.null ? 'For no value, write the text of --null' : quotesRemedy;
+      this.note('quotes', `${quoted(name)} is the empty text. ${remedy}.`);
     }
+  }
+
+  /** Whether the field takes both a text and no value. */
+  private mayLackText(column: string): boolean {
+    const { allowsText, allowsNull, isRequired } = this.shapeOf(column);
+    return allowsText && (allowsNull || !isRequired);
   }
 
   private recordOf<Value>(row: Row<Value>, convert: Convert<Value>): KeyedRecord {

@@ -36,7 +36,10 @@ export function addRowFlags(command: Command): Command {
     .addOption(
       new Option('--decimal <mark>', 'the decimal mark of numbers in CSV').choices(['.', ',']),
     )
-    .option('--null <text>', 'the text that stands for no value in CSV')
+    .option(
+      '--null <text>',
+      `the text that stands for no value in CSV; '""' if each text has quotes`,
+    )
     .option(
       '--encoding <name>',
       'the encoding of a file that is not Unicode, such as windows-1252',

@@ -10,6 +10,8 @@ export interface ImportJob {
   readonly summary: string;
   /** What the operator should know after the import, also after one that has stopped. */
   readonly notes: readonly string[];
+  /** After a run that has succeeded: the input had no record or key. */
+  readonly isEmpty: boolean;
   /** Rejects with an error that says which lines are imported. */
   run(input: AsyncIterable<Buffer>): Promise<void>;
 }
@@ -24,6 +26,7 @@ export async function runImport(job: ImportJob, file: string, restFile?: string)
     if (file === '-') process.stdin.destroy();
     for (const line of job.notes) printNote(line);
   }
+  if (job.isEmpty) printNote('Warning: the input has no rows.');
   printNote(`${job.summary}.`);
 }
 

@@ -5,6 +5,8 @@ import { InputError } from '../input.js';
 /** `unknown`: a point, unless it could separate thousands. */
 export type DecimalMark = '.' | ',' | 'unknown';
 
+export type TimeUnit = 's' | 'ms';
+
 const plainNumber = /^[+-]?(\d+(?:\.\d*)?|\.\d+)(e[+-]?\d+)?$/i;
 const grouped = {
   '.': /^[+-]?[1-9]\d{0,2}([,'’\s]\d{3})+(\.\d+)?$/,
@@ -14,6 +16,7 @@ const isoTime =
   /^(\d{4}-\d\d-(\d\d))(?:[T ](\d\d:\d\d)(?::(\d\d)(?:\.(\d+))?)? ?(Z|UTC|[+-][\d:]+)?)?$/i;
 /** Year, month, day, hour and minute, as in 203001310800. */
 const compactTime = /^(19|20)\d\d(0[1-9]|1[0-2])(0[1-9]|[12]\d|3[01])([01]\d|2[0-3])[0-5]\d$/;
+const year10000Ms = Date.UTC(10_000, 0);
 const markHint = "give the file's decimal mark, as --decimal . or --decimal ,";
 
 export const beyondIntegers =
@@ -116,20 +119,35 @@ export function offsetMsOf(zone: string): number {
 function dateOfMs(text: string, isMs: boolean): Date {
   const ms = Number(text);
   if (!isMs && (!/^-?\d{12,13}$/.test(String(ms)) || compactTime.test(text))) {
-    const remedy = 'write it as 2030-01-31, or give --types COLUMN=epoch-ms if it is milliseconds';
+    const remedy =
+      'write it as 2030-01-31, or give --types COLUMN=epoch-s if it is Unix seconds, or ' +
+      '--types COLUMN=epoch-ms if it is milliseconds';
     refuse(text, `is not an ISO date, and its unit is unclear: ${remedy}`);
   }
   const date = new Date(ms);
   return date.getTime() === ms ? date : refuse(text, 'is not a date in whole milliseconds');
 }
 
-/** `isMs`: each number is milliseconds. `isCut`: the text has digits beyond the millisecond. */
+function dateOfSeconds(text: string): { date: Date; isCut: boolean } {
+  const [mantissa, exponent = 0] = text.split(/e/i);
+  // A multiplication would round: 1.001 * 1000 is less than 1001.
+  const ms = Number(`${mantissa}e${Number(exponent) + 3}`);
+  if (!(Math.abs(ms) < year10000Ms)) {
+    refuse(text, 'is too large for seconds: give --types COLUMN=epoch-ms if it is milliseconds');
+  }
+  return { date: new Date(Math.floor(ms)), isCut: !Number.isInteger(ms) };
+}
+
+/** `unit`: that of each number. `isCut`: the text has digits beyond the millisecond. */
 export function dateOf(
   text: string,
   defaultZone: string | undefined,
-  isMs: boolean,
+  unit: TimeUnit | undefined,
 ): { date: Date; isCut: boolean } {
-  if (plainNumber.test(text)) return { date: dateOfMs(text, isMs), isCut: false };
+  if (plainNumber.test(text)) {
+    if (unit === 's') return dateOfSeconds(text);
+    return { date: dateOfMs(text, unit === 'ms'), isCut: false };
+  }
   const [, day, dayOfMonth, time, seconds = '00', fraction = '', zone = defaultZone] =
     isoTime.exec(text) ?? [];
   if (day === undefined) {

@@ -7,11 +7,15 @@ import type { Cell } from './csv-rows.js';
 import { parseExactly } from './json-rows.js';
 import { RecordRoom } from './record-room.js';
 import type { RowFlags } from './row-flags.js';
-import type { DecimalMark } from './scalars.js';
+import type { DecimalMark, TimeUnit } from './scalars.js';
 import { bigintOf, booleanOf, bytesOf, dateOf, numberOf, refuse, withPoint } from './scalars.js';
 import type { Shape } from './shape.js';
 
-export const columnTypes = 'text number bigint boolean date epoch-ms ms iso bytes json'.split(' ');
+export const columnTypes =
+  'text number bigint boolean date epoch-s epoch-ms ms iso bytes json'.split(' ');
+
+/** As the text of `--null`, it makes an empty cell with quotes the same as one without. */
+export const emptyQuotes = '""';
 
 const numberTags = ['$numberInt', '$numberLong', '$numberDouble', '$numberDecimal'];
 
@@ -44,7 +48,8 @@ export class Values {
   }
 
   ofCell(cell: Cell, shape: Shape, mark: DecimalMark | undefined): unknown {
-    const text = cell === undefined && this.isEmptyCellText(shape) ? '' : (cell ?? null);
+    const isEmpty = cell === undefined || (cell === '' && this.flags.null === emptyQuotes);
+    const text = isEmpty ? (this.isEmptyCellText(shape) ? '' : null) : cell;
     if (text === null) return shape.isUndeclared ? undefined : noValue(shape);
     if (shape.allowsText) this.room.take(text.length);
     const isText = shape.isUndeclared || (text === '' && shape.allowsText);
@@ -81,7 +86,8 @@ export class Values {
 
   /** Without a text for no value, an empty cell is no value wherever the field can have none. */
   private isEmptyCellText({ allowsText, allowsNull, isRequired, isUndeclared }: Shape): boolean {
-    if (this.flags.null) return isUndeclared ? this.keepsUnknown : allowsText;
+    const hasNullText = this.flags.null && this.flags.null !== emptyQuotes;
+    if (hasNullText) return isUndeclared ? this.keepsUnknown : allowsText;
     return allowsText && isRequired && !allowsNull;
   }
 
@@ -146,8 +152,10 @@ export class Values {
         return booleanOf(text);
       case 'date':
         return this.dateOf(text);
+      case 'epoch-s':
+        return this.dateOf(text, 's');
       case 'epoch-ms':
-        return this.dateOf(text, true);
+        return this.dateOf(text, 'ms');
       case 'ms':
         return this.dateOf(text).getTime();
       case 'iso':
@@ -164,8 +172,8 @@ export class Values {
     }
   }
 
-  private dateOf(text: string, isMs = false): Date {
-    const { date, isCut } = dateOf(text, this.flags.zone, isMs);
+  private dateOf(text: string, unit?: TimeUnit): Date {
+    const { date, isCut } = dateOf(text, this.flags.zone, unit);
     this.hasCutTimes ||= isCut;
     return date;
   }

@@ -55,6 +55,24 @@ it.each<[field: string, csv: string, json: string, value: unknown, flags?: strin
   ['at', '1896076800123.0', '1896076800123', new Date('2030-01-31T08:00:00.123Z'), '--zone +01'],
   ['at', '-305164800000', '-305164800000', new Date('1960-05-01')],
   ['at', '0', '0', new Date(0), '--types at=epoch-ms'],
+  [
+    'at',
+    '1896076800',
+    '1896076800',
+    new Date('2030-01-31T08:00Z'),
+    '--types at=epoch-s --zone +01',
+  ],
+  ['at', '1.001', '1.001', new Date(1001), '--types at=epoch-s'],
+  ['at', '-1.5e3', '-1500', new Date(-1.5e6), '--types at=epoch-s'],
+  ['at', '2030-01-31', '"2030-01-31"', new Date('2030-01-31'), '--types at=epoch-s'],
+  ['note', '""', '""', ''],
+  ['note', '""', '""', '', '--null='],
+  ['note', '""', 'null', null, '--null ""'],
+  ['note', '', 'null', null, '--null ""'],
+  ['note', '" "', '" "', ' ', '--null ""'],
+  ['nick', '""', 'null', none, '--null ""'],
+  ['role', '""', 'null', none, '--null ""'],
+  ['text', '""', '""', '', '--null ""'],
 ])('%s: reads the cell %j like %s', async (field, csv, json, value, flags = '') => {
   const row = `{"id":7,"${field}":${json}}`;
   for (const file of [`id,${field}\n7,${csv}`, `id, ${field}\n7, ${csv}`, row, `[${row}]`]) {
@@ -105,12 +123,20 @@ it.each<[string, string, string?]>([
   ['n,id,is\n1, 7, t', 'line 2: "id" begins with a space'],
   ['id,text\n7, Ann', 'In line 2: "text" keeps its leading space'],
   ['id,text,n,note\n"7","","",""', 'In line 2: "note" is the empty text'],
+  ['id,note\n"7",""', `--null '""'`],
+  ['{"id":7,"note":""}', '"" was kept: in JSON, write null', '--null ""'],
+  ['id,at\n7,1896076800.123456', 'cut to whole milliseconds', '--types at=epoch-s'],
+  ['id,at\n7,1896076800123', 'COLUMN=epoch-ms', '--types at=epoch-s'],
   ['id,text\n7, "Ann"', 'no space around'],
   ['{"id":7,"n":-1}', '"-1" was kept: in JSON, write null', '--null=-1'],
   ['{"id":7,"any":[1]}', 'is no text: correct --types', '--types any=text'],
   ['id,at\n7,0.5', 'whole milliseconds', '--types at=epoch-ms'],
 ])('for %j, says %s', async (file, text, flags = '') => {
   expect((await readRows(file, flags, schema)).said).toContain(text);
+});
+
+it('does not warn of a quoted empty cell that --null names', async () => {
+  expect((await readRows('id,note\n"7",""', '--null ""', schema)).said).toBe('');
 });
 
 const values = (count: number) => `[${'0,'.repeat(count)}`;
