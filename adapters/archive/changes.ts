@@ -13,7 +13,7 @@ import type { PastOptions } from './replay.js';
 import { Replay } from './replay.js';
 import type { Source } from './source.js';
 import { ArchiveError, basesOf, lastIndexOf } from './source.js';
-import { indexOf, reachFrom } from './stretches.js';
+import { describeEnds, indexOf, reachFrom } from './stretches.js';
 
 export interface ChangeOptions extends PastOptions {
   /** Changes after this moment count. Default: the beginning of the source. */
@@ -54,6 +54,10 @@ export async function withChanges<T>(
   const warn = options.onWarning ?? noop;
   const source = await openSource(from, warn);
   const end = await targetOf(source, options);
+  if (basesOf(source).every(({ index }) => index >= lastIndexOf(source.logs))) {
+    const text = `this ${source.kind} has only one moment, and so no changes: read an archive`;
+    throw new ArchiveError(source.path, text);
+  }
   const start = await startOf(source, end, options);
   await requireAllBetween(source, start, end);
   return withPrivateStore(async (store) => {
@@ -88,15 +92,22 @@ async function startOf(source: Source, end: Target, options: ChangeOptions): Pro
   const bases = basesOf(source);
   if (since === undefined) {
     // The entries after the oldest bases may have expired before them.
-    for (const { index } of bases) {
+    for (const { index, time } of bases) {
       const { last } = await reachFrom(source, index, indexOf(end.revision));
       const isLast = revisionAt(last) >= end.revision;
-      if (isLast || (await holeAfter(source, last)).kind !== 'expired') return afterEntry(index);
+      if (!isLast && (await holeAfter(source, last)).kind === 'expired') continue;
+      const point = describePoint({ revision: revisionAt(index), time });
+      if (index > 0) options.onWarning?.(`the ${source.kind} has no changes before ${point}.`);
+      return afterEntry(index);
     }
     return end;
   }
   if (bases[0]?.index === 0 && (await isBeforeAllWrites(source, since, end))) return afterEntry(0);
   const start = await targetOf(source, { ...options, at: since });
+  if ('time' in since && start.next === null) {
+    const text = `no write is later than --since ${describeMoment(since)}: check the time zone`;
+    throw new ArchiveError(source.path, `${text}.\nThe ${source.kind} has ${describeEnds(source)}`);
+  }
   if (start.revision <= end.revision) return start;
   const text = `--since must be before --at, but ${describeMoment(since)} is later`;
   throw new ArchiveError(source.path, text);
@@ -113,15 +124,10 @@ function afterEntry(index: number): Target {
 }
 
 async function requireAllBetween(source: Source, start: Target, end: Target): Promise<void> {
-  const bases = basesOf(source);
-  if (bases.every(({ index }) => index >= lastIndexOf(source.logs))) {
-    const text = `this ${source.kind} has only one moment, and so no changes: read an archive`;
-    throw new ArchiveError(source.path, text);
-  }
   const first = indexOf(start.revision + 1) - 1;
   const { last } = await reachFrom(source, first, indexOf(end.revision));
   if (end.revision <= revisionAt(last)) return;
-  const next = bases.find(({ index }) => index > last);
+  const next = basesOf(source).find(({ index }) => index > last);
   const after = next ? `, or those after it with --since ${revisionAt(next.index)}` : '';
   throw new ArchiveError(
     source.path,

@@ -155,6 +155,15 @@ describe('an archive', () => {
     await expect(changesIn(archive, at(50), at(59))).rejects.toThrow('later writes may be missing');
   });
 
+  it('warns that the changes before its oldest base are missing', async () => {
+    const { folder, base } = copy();
+    fs.rmSync(base);
+    const onWarning = vi.fn();
+    const reader = { isWanted: () => false, onWrites: async () => undefined };
+    await withChanges(folder, { onWarning }, reader, async () => undefined);
+    expect(onWarning.mock.calls).toEqual([[expect.stringContaining('has no changes before')]]);
+  });
+
   it('has the changes after a revision in the middle of a log entry', async () => {
     const folder = join(root, 'burst-archive');
     const node = keyValueNode({ ...place, folder: join(root, 'burst'), archive: { folder } });

@@ -141,6 +141,8 @@ describe('an app', () => {
   it.each<Case>([
     ['export --deleted --tables members,bokings --from gym', 1, 'no table bokings'],
     ['history bokings/ --from gym --since 0', 1, 'bokings/: not found'],
+    ['export --deleted --from gym --since 2999-01-01T00:00Z', 1, 'check the time zone'],
+    ['history members --from gym', 1, 'give TABLE/'],
     ['export --deleted members', 2, '--deleted needs --from'],
     ['export members --from gym --since 0', 2, '--since needs --deleted'],
     ['export --tables members bookings --from gym', 2, 'with commas'],

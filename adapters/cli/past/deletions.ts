@@ -58,7 +58,9 @@ export async function exportDeleted(
       });
       const secrets =
         read.secrets ??
-        (await withPast(from, options, async ({ store }) => deletions.checkWith(store)));
+        (await withPast(from, { signal: options.signal }, async ({ store }) =>
+          deletions.checkWith(store),
+        ));
       await endProgress();
       printNote(`Read ${from} ${describeChanges(read.span)}.`);
       const summary = counted(deletions.count, 'deletion');

@@ -134,5 +134,6 @@ async function print(lines: string): Promise<void> {
 }
 
 function notFound(key: Key): InputError {
-  return new InputError(`${printable(toBytes(key))}: not found at any moment that was read`);
+  const hint = /\/./.test(key) ? '' : '. For a table, give TABLE/, and for many keys --prefix';
+  return new InputError(`${printable(toBytes(key))}: not found at any moment that was read${hint}`);
 }

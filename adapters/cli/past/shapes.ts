@@ -51,7 +51,8 @@ export class DeletedShapes {
       throw new InputError(
         `nothing is exported, because ${pathOf(deletion)} was deleted at revision ${revision}, ` +
           `before it had passed the migration ${missed}. Give a later --since, or leave ${table} ` +
-          `out of --tables. To convert the old records, use rxraft rehearse --export ${table}`,
+          `out of --tables. To convert the records from before that deletion, run rxraft ` +
+          `rehearse --app FILE --from SOURCE --at ${revision - 1} --export ${table}`,
       );
     }
   }
