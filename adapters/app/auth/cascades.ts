@@ -6,20 +6,22 @@
  *     the timer      does the same with the next 200
  *     the timer      deletes the last 100 members, and the organization
  *
- * delete-order.ts makes an exception for a record whose triggers read its dependents.
+ * The trigger of a user still sees the dependents of its batch: see leader/dependents.ts.
  */
+import type { Key } from '../../store/index.js';
+import { decodeRecord } from '../data/app-state.js';
 import { Table } from '../data/database.js';
 import type { DeleteHook } from '../data/layout.js';
-import { beforeDelete } from '../data/layout.js';
+import { beforeDelete, keyOfText } from '../data/layout.js';
 import type { Reader } from '../data/reader.js';
 import { setTimer, timersOf } from '../leader/context.js';
+import type { Dependent } from '../leader/dependents.js';
 import type { Draft } from '../leader/draft.js';
 import type { TableDefinitions } from '../model/table.js';
-import { deleteInOrder } from './delete-order.js';
 import type { Models, Row } from './models.js';
 import { tableOf } from './models.js';
 import type { Operation, RecordId, Writer } from './operations.js';
-import { deleteOf, pendingWriter, remove, removeDependents, subjectOf } from './operations.js';
+import { deleteOf, pendingWriter, removeDependents, subjectOf } from './operations.js';
 import { complete, find } from './search.js';
 
 const cascadeCall = 'auth.cascade';
@@ -27,7 +29,7 @@ const cascadeCall = 'auth.cascade';
 /** The `db`s whose current writes follow the references already, so the hook skips them. */
 const cascading = new WeakSet();
 /** The `batched` of each `db`: all deletes of a command share one batch. */
-const batches = new WeakMap<Draft, ReadonlyMap<object, number>>();
+const batches = new WeakMap<object, number>();
 
 /** Writes to the `db` of a command or trigger, and so fires triggers. */
 export class TableWrites implements Writer {
@@ -38,6 +40,8 @@ export class TableWrites implements Writer {
   /** The models in which it has set a record. */
   readonly changed: Set<string> = new Set();
   private readonly draft: Draft;
+  /** By the id of the user with whom they are deleted. */
+  private readonly dependents = new Map<string, Map<Key, Dependent>>();
 
   constructor(
     readonly db: object,
@@ -69,19 +73,25 @@ export class TableWrites implements Writer {
     this.waiting.push([model, id]);
   }
 
-  removeWithTriggers([model, id]: RecordId, removeDependents: () => boolean): boolean | undefined {
-    const { draft, batched, models } = this;
-    const isWatched = !draft.skipsTriggers && draft.state.triggers.watches(`auth.${model}`);
-    if (!isWatched || !models[model]?.children.length) return undefined;
-    return deleteInOrder({
-      draft,
-      model,
-      id,
-      sharesBatch: batched > 0,
-      removeDependents,
-      removeRecord: () => this.delete(model, id),
-      savepoint: () => this.savepoint(),
-    });
+  deleteDependent([model, id]: RecordId, above: readonly RecordId[]): void {
+    const { draft, dependents } = this;
+    const [table, path] = [`auth.${model}`, `auth.${model}/${keyOfText(id)}`];
+    const isWatched = draft.state.triggers.watches('auth.user');
+    for (const [parent, user] of isWatched ? above : []) {
+      const record = parent === 'user' ? decodeRecord(draft.current(path)) : undefined;
+      if (record === undefined) continue;
+      const own = dependents.get(user) ?? new Map<Key, Dependent>();
+      dependents.set(user, own.set(path, { table, key: id, record }));
+    }
+    this.delete(model, id);
+  }
+
+  /** Call it just before the delete, so that the triggers of a user see its dependents. */
+  announceDelete(model: string, id: string): void {
+    if (model !== 'user') return;
+    const dependents = this.dependents.get(id);
+    this.dependents.delete(id);
+    this.draft.deletion = dependents ? { key: `auth.user/${keyOfText(id)}`, dependents } : null;
   }
 
   /** A timer that outlived its work would delete records that are created later. */
@@ -89,24 +99,8 @@ export class TableWrites implements Writer {
     timersOf(this.draft).delete(`${cascadeCall}/${timerKey(operation)}`);
   }
 
-  /** What is undone counts towards no batch, no limit on reads, and no report of an import. */
-  private savepoint(): () => void {
-    const { draft, batched } = this;
-    const { cost, writes, triggerScope } = draft;
-    const { effects = [], changes = [] } = triggerScope ?? {};
-    const [writeCount, effectCount, changeCount] = [writes.length, effects.length, changes.length];
-    const used = batches.get(draft) ?? new Map<object, number>();
-    return () => {
-      draft.undo(writeCount);
-      draft.cost = cost;
-      effects.length = effectCount;
-      changes.length = changeCount;
-      batches.set(draft, used);
-      this.batched = batched;
-    };
-  }
-
   private delete(model: string, id: string): void {
+    this.announceDelete(model, id);
     cascading.add(this.db);
     try {
       tableOf(this.db, model).delete(id);
@@ -141,7 +135,7 @@ function cascadeOf(models: Models, model: string): DeleteHook {
     const writer = new TableWrites(db, models);
     const [row] = complete(find(writer, operation));
     if (row === undefined) return true;
-    writer.batched = batches.get(draft)?.get(db) ?? 0;
+    writer.batched = batches.get(db) ?? 0;
     // The writes of a trigger queue their triggers, so they can't be tried and undone. A plan finds
     // a refusal before the first write, and leaves a large cascade wholly to the timer.
     const plan = { ...pendingWriter(models), db, batched: writer.batched };
@@ -149,14 +143,13 @@ function cascadeOf(models: Models, model: string): DeleteHook {
       writer.defer(operation);
       return false;
     }
-    if (!complete(remove(writer, model, row))) {
-      if (draft.isInTrigger) writer.defer(operation);
-      else writer.deleteLater(model, id);
-    }
-    batches.set(draft, new Map(batches.get(draft)).set(db, writer.batched));
-    // The caller's table may be of another `db`, and remember the record.
-    draft.generation += 1;
-    return false;
+    const isLast = complete(removeDependents(writer, model, row));
+    if (isLast) {
+      writer.cancel(operation);
+      writer.announceDelete(model, id);
+    } else writer.deleteLater(model, id);
+    batches.set(db, writer.batched);
+    return isLast;
   };
 }
 

@@ -7,7 +7,7 @@ import { conditionSchema, equal } from './filter.js';
 import type { Fields, Models, Row } from './models.js';
 import { withDefaults } from './models.js';
 import type { Search, Sliced, View } from './search.js';
-import { complete, count, find } from './search.js';
+import { count, find } from './search.js';
 
 export interface Operation extends Search {
   readonly type: 'find' | 'count' | 'create' | 'update' | 'delete';
@@ -51,8 +51,8 @@ export interface Writer extends View {
   defer(operation: Operation): void;
   /** Deletes the record in a later command, because some of its dependents are left. */
   deleteLater(model: string, id: string): void;
-  /** Does the work of `remove` for a record with triggers. Undefined: the record has none. */
-  removeWithTriggers(record: RecordId, removeDependents: () => boolean): boolean | undefined;
+  /** Deletes a record that refers to the last of these, which are being deleted. */
+  deleteDependent(record: RecordId, above: readonly RecordId[]): void;
 }
 
 export const batchRecords = 200;
@@ -70,7 +70,7 @@ export function pendingWriter(models: Models): Required<Writer> {
     write,
     defer: () => undefined,
     deleteLater: (model, id) => write(model, id, null),
-    removeWithTriggers: () => undefined,
+    deleteDependent: ([model, id]) => write(model, id, null),
   };
 }
 
@@ -103,7 +103,8 @@ export function* apply(writer: Writer, operation: Operation): Sliced<Result> {
       row[field] = Number(withDefaults(writer.models[model], old)[field] ?? 0) + step;
     }
     if (type === 'update') yield* put(writer, operation, old, row);
-    else if (!(yield* remove(writer, model, old))) writer.deleteLater(model, old.id);
+    else if (yield* removeDependents(writer, model, old)) writer.write(model, old.id, null);
+    else writer.deleteLater(model, old.id);
     rows.push(row);
   }
   return limit === undefined ? rows.length : rows;
@@ -225,25 +226,6 @@ function* put(writer: Writer, operation: Operation, old: Row | null, row: Row): 
   }
 }
 
-/** Deletes a record with its dependents. False: the record stays, and needs another batch. */
-export function* remove(
-  writer: Writer,
-  model: string,
-  row: Row,
-  above: readonly RecordId[] = [],
-): Sliced<boolean> {
-  const dependents = (): Sliced<boolean> => removeDependents(writer, model, row, above);
-  const hasRoom = (): boolean => above.length === 0 || writer.batched < batchRecords;
-  const isGone = writer.removeWithTriggers(
-    [model, row.id],
-    () => complete(dependents()) && hasRoom(),
-  );
-  if (isGone !== undefined) return isGone;
-  if (!(yield* dependents()) || !hasRoom()) return false;
-  writer.write(model, row.id, null);
-  return true;
-}
-
 /**
  * Applies `onDelete` to the records that refer to this one, as far as the batch has room. Returns
  * whether none is left. `above`: the records that are being deleted, to which a reference may lead
@@ -277,8 +259,10 @@ export function* removeDependents(
   for (const cascade of cascades) {
     const write = function* (child: Row): Sliced<boolean> {
       const { type, model, set } = cascade;
-      if (type === 'delete') return yield* remove(writer, model, child, path);
-      yield* put(writer, cascade, child, { ...child, ...set });
+      if (type === 'update') yield* put(writer, cascade, child, { ...child, ...set });
+      else if (!(yield* removeDependents(writer, model, child, path))) return false;
+      else if (writer.batched >= batchRecords) return false;
+      else writer.deleteDependent([model, child.id], path);
       return true;
     };
     if (!(yield* fillBatch(writer, cascade, write))) return false;

@@ -117,8 +117,6 @@ export class Table extends Selected implements TableWriter<unknown> {
   get(key: string): unknown {
     const id = this.#open(key);
     const record = this.#reader.get(this.#layout.prefix + id);
-    const deleted = record === null && this.#reader.findDeleted?.(this.#layout.prefix + id);
-    if (deleted) return rowOf(this.#layout, deleted);
     const row = readRow(this.#source, record);
     const rows = this.#currentRows();
     const fits = rows.size < remembered.records && (record?.length ?? 0) <= remembered.bytes;
@@ -232,8 +230,7 @@ export class Table extends Selected implements TableWriter<unknown> {
 
   #write(id: Key, before: unknown, record: unknown, value: Uint8Array | null): void {
     const [reader, table] = [this.#reader, this.#layout];
-    const isSkipped = table.skipsTriggers || reader.skipsTriggers;
-    if (reader.withTriggers && reader.state.triggers.watches(table.name) && !isSkipped) {
+    if (reader.withTriggers && reader.state.triggers.watches(table.name) && !table.skipsTriggers) {
       reader.withTriggers(table, id, value, () =>
         this.#writeWithEntries(id, before, record, value),
       );

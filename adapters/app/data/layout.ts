@@ -74,7 +74,7 @@ export const ofLibrary: object = { [libraryMark]: true };
 
 /**
  * Runs in the transaction that deletes a record. Each run of a command has one `db`.
- * False: the hook has deleted the record itself, or has set a timer that deletes it.
+ * False: the record stays for now, and the hook has set a timer that deletes it.
  */
 export type DeleteHook = (reader: Reader, db: object, key: string) => boolean;
 
@@ -89,7 +89,7 @@ export interface TableLayout {
   readonly ignoresMigrations?: boolean;
   /** The records after the one that is written still have their old values. */
   readonly isMigrating?: boolean;
-  /** Only in the private copy of a rehearsal. */
+  /** Only for writes that are never committed, such as those of a rehearsal. */
   readonly skipsTriggers?: boolean;
 }
 

@@ -45,10 +45,6 @@ export class Reader implements Reads {
   awaitedTable: string | null = null;
   /** The record that a migration has just written. Its triggers may use it, unlike its table. */
   migratedKey: Key | null = null;
-  /** Set while a login makes writes that it will undo. */
-  skipsTriggers = false;
-  /** Gives `get` a deleted record of a login, while the records that refer to it are deleted. */
-  findDeleted: ((key: Key) => StoredRecord | null) | undefined;
   /** Grows when the records that a `db` remembers may have changed through another one. */
   generation = 0;
   /** Called at each read and write. It throws when the time of the run is over. */

@@ -15,6 +15,7 @@ import { isIndexKey, ownKeys } from '../data/layout.js';
 import { Reader } from '../data/reader.js';
 import { AppError, codes } from '../wire/errors.js';
 import { randomId } from '../wire/frames.js';
+import type { Dependents } from './dependents.js';
 import type { TriggerReporting } from './trigger-queue.js';
 import { TriggerQueue } from './trigger-queue.js';
 import type { Resize } from './login-reserve.js';
@@ -102,6 +103,8 @@ export class Draft extends Reader {
   user: unknown = null;
   /** Set while an import or a migration writes. */
   triggerScope: TriggerScope | null = null;
+  /** A login sets it just before it deletes a user, for the triggers of that delete. */
+  deletion: { readonly key: Key; readonly dependents: Dependents } | null = null;
   private triggers: TriggerQueue | null = null;
   private hasRunTriggers = false;
   private readonly splits = [0];
@@ -181,6 +184,19 @@ export class Draft extends Reader {
     } catch (error) {
       this.undo(length);
       throw error;
+    }
+  }
+
+  /** The reads and writes of the work count towards no limit of the run. */
+  withoutLimits(work: () => void): void {
+    const { written, cost } = this;
+    this.written = null;
+    this.cost = 0;
+    try {
+      work();
+    } finally {
+      this.written = written;
+      this.cost = cost;
     }
   }
 

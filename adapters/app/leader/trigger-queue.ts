@@ -18,6 +18,8 @@ import { textOfKey } from '../data/layout.js';
 import { copyOf, decodeRow, isSameRow } from '../data/rows.js';
 import { codes } from '../wire/errors.js';
 import { schedulingOf } from './context.js';
+import type { Dependents } from './dependents.js';
+import { withDependents } from './dependents.js';
 import type { Draft } from './draft.js';
 import type { Runtime } from '../run/runtime.js';
 import { endingOf } from '../run/runtime.js';
@@ -41,6 +43,7 @@ interface Firing {
   readonly trigger: DeclaredTrigger;
   readonly change: TriggerChange<unknown>;
   readonly depth: number;
+  readonly dependents?: Dependents | undefined;
 }
 
 /** For one run of the app's code. */
@@ -51,6 +54,8 @@ export class TriggerQueue {
   /** A batch stores its cursor only at its end. */
   private pass: { readonly key: Key; readonly next: Key } | null = null;
   private context: object | undefined;
+  /** Of the trigger that runs. They are deleted already, and only shown to it. */
+  private dependents: Dependents | undefined;
 
   constructor(
     private readonly draft: Draft,
@@ -65,6 +70,7 @@ export class TriggerQueue {
   /** `store` writes the value, or deletes the record. If a trigger throws, nothing is written. */
   write(table: TableLayout, id: Key, value: Uint8Array | null, store: () => void): void {
     const { draft } = this;
+    if (this.dependents?.has(table.prefix + id)) return store();
     const change = this.changeOf(table, id, value);
     if (change === null) return store();
     if (this.depth === 0 && this.skipsTriggers(table)) {
@@ -126,11 +132,14 @@ export class TriggerQueue {
     const { declared } = draft.state.triggers;
     const due = this.dueFor(table, id);
     const { length } = queue;
+    const { deletion } = draft;
+    const isDeletion = change.after === undefined && deletion?.key === `${table}/${id}`;
+    const dependents = isDeletion ? deletion.dependents : undefined;
     for (const trigger of declared) {
       if (!findTrigger(due, trigger)) continue;
       // A trigger may change its records in place.
       const own = queue.length === length ? change : (copyOf(change) as Firing['change']);
-      queue.push({ trigger, change: own, depth: this.depth + 1 });
+      queue.push({ trigger, change: own, depth: this.depth + 1, dependents });
     }
     noteMissed(
       draft,
@@ -143,10 +152,15 @@ export class TriggerQueue {
     draft.migratedKey = migratedKey;
     draft.generation += 1;
     try {
-      for (const firing of this.queue) this.fire(firing);
+      for (const firing of this.queue) {
+        this.dependents = firing.dependents;
+        if (firing.dependents === undefined) this.fire(firing);
+        else withDependents(draft, firing.dependents, () => this.fire(firing));
+      }
     } finally {
       this.queue = [];
       this.depth = 0;
+      this.dependents = undefined;
       this.reporting.runLimit.trigger = undefined;
       draft.migratedKey = null;
       draft.generation += 1;

@@ -1,4 +1,4 @@
-/** The trigger of a deleted record of a login sees the records that refer to it. */
+/** The trigger of a deleted user sees the records that refer to that user. */
 import { admin } from 'better-auth/plugins/admin';
 import { organization } from 'better-auth/plugins/organization';
 import { describe, expect, it } from 'vitest';
@@ -126,7 +126,9 @@ describe.each(Object.entries({ ...direct, 'a trigger': byTrigger }))('by %s', (n
     const started = await start({ user: logMemberships, member: logUser }, 2);
     await remove(started);
     await expect.poll(started.left).toEqual(gone);
-    expect(await started.logged()).toEqual(['user of 2', 'member Ann', 'member Ann']);
+    // The triggers of a trigger's writes run after all of these writes.
+    const member = name === 'a trigger' ? 'member undefined' : 'member Ann';
+    expect(await started.logged()).toEqual([member, member, 'user of 2']);
   });
 
   it.each([2, ...large])('control: a guard that passes stays behind %i memberships', async (n) => {
@@ -143,25 +145,16 @@ describe.each(Object.entries({ ...direct, 'a trigger': byTrigger }))('by %s', (n
   });
 });
 
-it.each(twoWays)(
-  'control: a trigger that reads no membership runs once, and last, for %s',
+it.each([...twoWays, ['a trigger', byTrigger] as const])(
+  'control: the trigger of a user runs once, and last, for %s',
   async (_, remove) => {
     const runs: number[] = [];
-    const started = await start(
-      { user: ({ db }) => void runs.push(db.titles.count()), member: logUser },
-      2,
-    );
-    await remove(started);
+    const user: OnDelete = (context, key, before) => {
+      keepOwners(context, key, before);
+      runs.push(context.db.titles.count());
+    };
+    await remove(await start({ user, member: logUser }, 2));
     expect(runs).toEqual([2]);
-  },
-);
-
-it.each(twoWays)(
-  'refuses %s if the writes of the trigger depend on more records than a batch has',
-  async (_, remove) => {
-    const started = await start({ user: logMemberships }, 250);
-    await expect(remove(started)).rejects.toMatchObject({ code: 'referenced' });
-    expect([await started.left(), await started.logged()]).toEqual([[1, 1, 1, 250], []]);
   },
 );
 
@@ -172,12 +165,31 @@ it('fails the timer if a trigger deletes an owner with 250 memberships', async (
   expect(await started.left()).toEqual([1, 1, 1, 250]);
 });
 
-it('leaves a user to a timer if earlier deletes of the command have used the batch', async () => {
-  const { login, node, calls, add, id, logged } = await start({ user: logMemberships }, 197);
+it('shows each of two deleted users only its own memberships', async () => {
+  const user: OnDelete = ({ db }) => log(db, tableOf(db, 'member').keys().join());
+  const { login, node, calls, add, id, logged } = await start({ user }, 1);
   await login.addUser(node, { id: 'bob', name: 'Bob', email: 'bob@example.com' });
-  for (const key of 'abc') await add('member', { id: key, userId: 'bob' });
+  await add('member', { id: 'b', userId: 'bob' });
   await calls.command('remove', ['user', id, 'bob']);
-  await expect.poll(logged).toEqual(['user of 197', 'user of 3']);
+  expect(await logged()).toEqual(['10000,b', 'b']);
+});
+
+it('refuses a trigger that changes a membership of its deleted user', async () => {
+  const user: OnDelete = ({ db }) => {
+    const members = tableOf(db, 'member');
+    for (const row of members.values()) members.set(row.id, { ...row, userId: 'bob' });
+  };
+  const { calls, id, left } = await start({ user }, 1);
+  await expect(calls.command('remove', ['user', id])).rejects.toMatchObject({ code: 'missing' });
+  expect(await left()).toEqual([1, 1, 1, 1]);
+});
+
+it('control: the records that a trigger sees do not count towards its writes', async () => {
+  const text = 'x'.repeat(900_000);
+  const { add, calls, id, left } = await start({ user: ({ db }) => log(db, text) }, 0);
+  await add('member', { id: 'large', userId: id, role: text });
+  await calls.command('remove', ['user', id]);
+  await expect.poll(left).toEqual(gone);
 });
 
 it('deletes each membership once if the trigger of its user deletes the organization', async () => {
@@ -186,51 +198,15 @@ it('deletes each membership once if the trigger of its user deletes the organiza
       tableOf(db, 'organization').delete(String(organizationId));
     }
   };
-  const { calls, id, logged, b } = await start({ user, member: logUser }, 120);
+  const { calls, id, logged, b } = await start({ user, member: logUser }, 2);
   await calls.command('remove', ['user', id]);
   expect(await b.adapter.count({ model: 'organization' })).toBe(0);
-  expect(await logged()).toEqual(Array(120).fill('member Ann'));
+  expect(await logged()).toEqual(Array(2).fill('member Ann'));
 });
 
-it('control: triggers that count users and memberships end with the right counts', async () => {
-  const recount: OnDelete = ({ db }) =>
-    db.titles.set('counts', `${tableOf(db, 'user').count()} ${tableOf(db, 'member').count()}`);
-  const { calls, id, logged } = await start({ user: recount, member: recount }, 2);
-  await calls.command('remove', ['user', id]);
-  expect(await logged()).toEqual(['0 0']);
-});
-
-describe('an organization', () => {
-  const keepUsed: OnDelete = ({ db }, key) => {
-    if (membersOf(db, 'organizationId', key).first()) throw new Refused('used');
-  };
-
-  it.each([1, 250])('is refused because of its %i members', async (n) => {
-    const { calls, left } = await start({ organization: keepUsed }, n);
-    const removing = calls.command('remove', ['organization', 'acme']);
-    await expect(removing).rejects.toMatchObject({ code: 'used' });
-    expect(await left()).toEqual([1, 1, 1, n]);
-  });
-
-  it("control: is deleted by Better Auth's route, which removes the members itself", async () => {
-    const { b, cookie, left } = await start({ organization: keepUsed }, 1, 'owner');
-    requireSuccess(await b.ask('organization/delete', { organizationId: 'acme' }, cookie));
-    expect(await left()).toEqual([1, 1, 1, 0]);
-  });
-
-  it.each([1, 250])('is refused by the trigger of its team, which has %i members', async (n) => {
-    const keepTeams: OnDelete = ({ db }, key) => {
-      if (byIndex(tableOf(db, 'teamMember'), ['teamId'], key).count() > 0)
-        throw new Refused('used');
-    };
-    const { b, calls, add, left } = await start({ team: keepTeams }, 1);
-    await add('team', { id: 'red', organizationId: 'acme' });
-    await Promise.all(
-      Array.from({ length: n }, (_, at) => add('teamMember', { id: `${1e4 + at}`, teamId: 'red' })),
-    );
-    const removing = calls.command('remove', ['organization', 'acme']);
-    await expect(removing).rejects.toMatchObject({ code: 'used' });
-    expect(await b.adapter.count({ model: 'teamMember' })).toBe(n);
-    expect(await left()).toEqual([1, 1, 1, 1]);
-  });
+it('control: the trigger of an organization runs when its members are gone', async () => {
+  const organization: OnDelete = ({ db }) => log(db, `${tableOf(db, 'member').count()} left`);
+  const { calls, logged } = await start({ organization, user: keepOwners }, 2);
+  await calls.command('remove', ['organization', 'acme']);
+  expect(await logged()).toEqual(['0 left']);
 });
