@@ -73,7 +73,7 @@ export class TableWrites implements Writer {
     this.waiting.push([model, id]);
   }
 
-  deleteDependent([model, id]: RecordId, above: readonly RecordId[]): void {
+  deleteDependent([model, id]: RecordId, field: string, above: readonly RecordId[]): void {
     const { draft, dependents } = this;
     const [table, path] = [`auth.${model}`, `auth.${model}/${keyOfText(id)}`];
     const isWatched = draft.state.triggers.watches('auth.user');
@@ -81,7 +81,7 @@ export class TableWrites implements Writer {
       const record = parent === 'user' ? decodeRecord(draft.current(path)) : undefined;
       if (record === undefined) continue;
       const own = dependents.get(user) ?? new Map<Key, Dependent>();
-      dependents.set(user, own.set(path, { table, key: id, record }));
+      dependents.set(user, own.set(path, { table, key: id, record, field }));
     }
     this.delete(model, id);
   }

@@ -51,8 +51,8 @@ export interface Writer extends View {
   defer(operation: Operation): void;
   /** Deletes the record in a later command, because some of its dependents are left. */
   deleteLater(model: string, id: string): void;
-  /** Deletes a record that refers to the last of these, which are being deleted. */
-  deleteDependent(record: RecordId, above: readonly RecordId[]): void;
+  /** Deletes a record whose field refers to the last of `above`, which are being deleted. */
+  deleteDependent(record: RecordId, field: string, above: readonly RecordId[]): void;
 }
 
 export const batchRecords = 200;
@@ -238,15 +238,15 @@ export function* removeDependents(
   above: readonly RecordId[] = [],
 ): Sliced<boolean> {
   const path: RecordId[] = [...above, [parent, row.id]];
-  const cascades: Operation[] = [];
+  const cascades: (Operation & { readonly field: string })[] = [];
   for (const { model, field, parentField, onDelete } of writer.models[parent]?.children ?? []) {
     if ((row[parentField] ?? null) === null) continue;
     const value = path.filter(([each]) => each === model).map(([, id]) => id);
     const others = { field: 'id', operator: 'not_in', value } as const;
     const search = { model, where: [equal(field, row[parentField]), others] };
-    if (onDelete === 'cascade') cascades.push({ ...search, type: 'delete' });
+    if (onDelete === 'cascade') cascades.push({ ...search, field, type: 'delete' });
     else if (onDelete === 'set null') {
-      cascades.push({ ...search, type: 'update', set: { [field]: null } });
+      cascades.push({ ...search, field, type: 'update', set: { [field]: null } });
     } else if ((yield* find(writer, { ...search, limit: 1 })).length > 0) {
       throw new WriteRefused(
         'referenced',
@@ -258,11 +258,11 @@ export function* removeDependents(
   cascades.sort((a, b) => +(a.model === 'session') - +(b.model === 'session'));
   for (const cascade of cascades) {
     const write = function* (child: Row): Sliced<boolean> {
-      const { type, model, set } = cascade;
+      const { type, model, field, set } = cascade;
       if (type === 'update') yield* put(writer, cascade, child, { ...child, ...set });
       else if (!(yield* removeDependents(writer, model, child, path))) return false;
       else if (writer.batched >= batchRecords) return false;
-      else writer.deleteDependent([model, child.id], path);
+      else writer.deleteDependent([model, child.id], field, path);
       return true;
     };
     if (!(yield* fillBatch(writer, cascade, write))) return false;

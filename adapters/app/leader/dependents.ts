@@ -7,9 +7,10 @@
  *     delete the user, put the membership back, run the user's trigger, remove the membership
  */
 import type { Key } from '../../store/index.js';
+import { decodeRecord } from '../data/app-state.js';
 import { Table } from '../data/database.js';
 import type { TableLayout } from '../data/layout.js';
-import { WriteRefused } from '../wire/errors.js';
+import { fieldOf, isSameRow } from '../data/rows.js';
 import type { Draft } from './draft.js';
 
 export interface Dependent {
@@ -17,39 +18,57 @@ export interface Dependent {
   readonly key: string;
   /** As it was stored. */
   readonly record: unknown;
+  /** It refers to the user, or to another dependent. */
+  readonly field: string;
 }
 
-/** The records that were deleted with another one, by their stored keys. */
-export type Dependents = ReadonlyMap<Key, Dependent>;
+export interface Deletion {
+  /** The stored key of the user. */
+  readonly key: Key;
+  /** By their stored keys. */
+  readonly dependents: ReadonlyMap<Key, Dependent>;
+}
 
-/** Throws what `run` throws, or a WriteRefused. The caller then undoes all writes. */
-export function withDependents(draft: Draft, dependents: Dependents, run: () => void): void {
+/**
+ * `run` gets the keys that are put back, whose writes must fire no trigger. If it gives such a
+ * record to another user, that record stays as a new one. If it throws, the caller undoes all.
+ */
+export function withDependents(
+  draft: Draft,
+  deletion: Deletion,
+  run: (shown: ReadonlySet<Key>) => void,
+): void {
+  // Other code may have created a record under the same key since.
+  const shown = [...deletion.dependents].filter(([path]) => draft.current(path) === null);
   const forEach = (write: (table: Table, dependent: Dependent) => void): void => {
     draft.withoutLimits(() => {
-      for (const each of dependents.values()) write(plainTable(draft, each.table), each);
+      for (const [, each] of shown) write(plainTable(draft, each.table, true), each);
     });
     draft.generation += 1;
   };
   forEach((table, { key, record }) => table.set(key, record));
   const { length } = draft.writes;
-  run();
-  const changed = draft.changesAfter(length).find(({ key, after }) => after && dependents.has(key));
-  if (changed !== undefined) {
-    const { table } = dependents.get(changed.key) as Dependent;
-    const text = `a trigger has changed a record of ${table} that is deleted with its user`;
-    throw new WriteRefused('missing', `${text}: create another record instead`);
-  }
+  run(new Set(shown.map(([path]) => path)));
+  const written = new Set(draft.writes.slice(length).map(({ key }) => key));
+  const isUserBack = draft.current(deletion.key) !== null;
+  const kept = shown.flatMap(([path, old]) => {
+    const record = written.has(path) ? decodeRecord(draft.current(path)) : undefined;
+    const isMoved = !isSameRow(fieldOf(record, old.field), fieldOf(old.record, old.field));
+    return record !== undefined && (isMoved || isUserBack) ? { ...old, record } : [];
+  });
   forEach((table, { key }) => table.delete(key));
+  for (const { table, key, record } of kept) plainTable(draft, table, false).set(key, record);
+  draft.generation += 1;
 }
 
-/** Writes without a schema, a unique index, a cascade or a trigger. */
-function plainTable(draft: Draft, name: string): Table {
+/** Writes without a schema, a unique index or a cascade. */
+function plainTable(draft: Draft, name: string, skipsTriggers: boolean): Table {
   const layout = draft.state.tables.get(name) as TableLayout;
   return new Table(draft, {
     ...layout,
     schema: null,
     indexes: layout.indexes.map((index) => ({ ...index, isUnique: false })),
     beforeDelete: undefined,
-    skipsTriggers: true,
+    skipsTriggers,
   });
 }

@@ -15,7 +15,7 @@ import { isIndexKey, ownKeys } from '../data/layout.js';
 import { Reader } from '../data/reader.js';
 import { AppError, codes } from '../wire/errors.js';
 import { randomId } from '../wire/frames.js';
-import type { Dependents } from './dependents.js';
+import type { Deletion } from './dependents.js';
 import type { TriggerReporting } from './trigger-queue.js';
 import { TriggerQueue } from './trigger-queue.js';
 import type { Resize } from './login-reserve.js';
@@ -104,7 +104,7 @@ export class Draft extends Reader {
   /** Set while an import or a migration writes. */
   triggerScope: TriggerScope | null = null;
   /** A login sets it just before it deletes a user, for the triggers of that delete. */
-  deletion: { readonly key: Key; readonly dependents: Dependents } | null = null;
+  deletion: Deletion | null = null;
   private triggers: TriggerQueue | null = null;
   private hasRunTriggers = false;
   private readonly splits = [0];

@@ -18,7 +18,7 @@ import { textOfKey } from '../data/layout.js';
 import { copyOf, decodeRow, isSameRow } from '../data/rows.js';
 import { codes } from '../wire/errors.js';
 import { schedulingOf } from './context.js';
-import type { Dependents } from './dependents.js';
+import type { Deletion } from './dependents.js';
 import { withDependents } from './dependents.js';
 import type { Draft } from './draft.js';
 import type { Runtime } from '../run/runtime.js';
@@ -43,7 +43,7 @@ interface Firing {
   readonly trigger: DeclaredTrigger;
   readonly change: TriggerChange<unknown>;
   readonly depth: number;
-  readonly dependents?: Dependents | undefined;
+  readonly deletion?: Deletion | null;
 }
 
 /** For one run of the app's code. */
@@ -54,8 +54,8 @@ export class TriggerQueue {
   /** A batch stores its cursor only at its end. */
   private pass: { readonly key: Key; readonly next: Key } | null = null;
   private context: object | undefined;
-  /** Of the trigger that runs. They are deleted already, and only shown to it. */
-  private dependents: Dependents | undefined;
+  /** The records that are deleted already, and only shown to the trigger that runs. */
+  private shown: ReadonlySet<Key> | null = null;
 
   constructor(
     private readonly draft: Draft,
@@ -70,7 +70,7 @@ export class TriggerQueue {
   /** `store` writes the value, or deletes the record. If a trigger throws, nothing is written. */
   write(table: TableLayout, id: Key, value: Uint8Array | null, store: () => void): void {
     const { draft } = this;
-    if (this.dependents?.has(table.prefix + id)) return store();
+    if (this.shown?.has(table.prefix + id)) return store();
     const change = this.changeOf(table, id, value);
     if (change === null) return store();
     if (this.depth === 0 && this.skipsTriggers(table)) {
@@ -132,14 +132,13 @@ export class TriggerQueue {
     const { declared } = draft.state.triggers;
     const due = this.dueFor(table, id);
     const { length } = queue;
-    const { deletion } = draft;
-    const isDeletion = change.after === undefined && deletion?.key === `${table}/${id}`;
-    const dependents = isDeletion ? deletion.dependents : undefined;
+    const isAnnounced = change.after === undefined && draft.deletion?.key === `${table}/${id}`;
+    const deletion = isAnnounced ? draft.deletion : null;
     for (const trigger of declared) {
       if (!findTrigger(due, trigger)) continue;
       // A trigger may change its records in place.
       const own = queue.length === length ? change : (copyOf(change) as Firing['change']);
-      queue.push({ trigger, change: own, depth: this.depth + 1, dependents });
+      queue.push({ trigger, change: own, depth: this.depth + 1, deletion });
     }
     noteMissed(
       draft,
@@ -153,18 +152,25 @@ export class TriggerQueue {
     draft.generation += 1;
     try {
       for (const firing of this.queue) {
-        this.dependents = firing.dependents;
-        if (firing.dependents === undefined) this.fire(firing);
-        else withDependents(draft, firing.dependents, () => this.fire(firing));
+        if (firing.deletion) this.fireWithDependents(firing, firing.deletion);
+        else this.fire(firing);
       }
     } finally {
       this.queue = [];
       this.depth = 0;
-      this.dependents = undefined;
+      this.shown = null;
       this.reporting.runLimit.trigger = undefined;
       draft.migratedKey = null;
       draft.generation += 1;
     }
+  }
+
+  private fireWithDependents(firing: Firing, deletion: Deletion): void {
+    withDependents(this.draft, deletion, (shown) => {
+      this.shown = shown;
+      this.fire(firing);
+      this.shown = null;
+    });
   }
 
   private fire({ trigger: { name, run }, change, depth }: Firing): void {

@@ -174,14 +174,36 @@ it('shows each of two deleted users only its own memberships', async () => {
   expect(await logged()).toEqual(['10000,b', 'b']);
 });
 
-it('refuses a trigger that changes a membership of its deleted user', async () => {
-  const user: OnDelete = ({ db }) => {
-    const members = tableOf(db, 'member');
-    for (const row of members.values()) members.set(row.id, { ...row, userId: 'bob' });
+describe('a membership that a trigger writes during the delete', () => {
+  const change =
+    (fields: object): OnDelete =>
+    ({ db }) => {
+      const members = tableOf(db, 'member');
+      for (const row of members.values()) members.set(row.id, { ...row, ...fields });
+    };
+  const handOver: OnDelete = ({ db }, key, before) =>
+    tableOf(db, 'member').set(key, { ...before, id: key, userId: 'bob' });
+  const comeBack: OnDelete = (context, key, before) => {
+    tableOf(context.db, 'user').set(key, { ...before, id: key });
+    change({})(context, key, before);
   };
-  const { calls, id, left } = await start({ user }, 1);
-  await expect(calls.command('remove', ['user', id])).rejects.toMatchObject({ code: 'missing' });
-  expect(await left()).toEqual([1, 1, 1, 1]);
+
+  it.each<[string, Record<string, OnDelete>, number[]]>([
+    ["stays if the user's trigger gives it to Bob", { user: change({ userId: 'bob' }) }, [1, 1, 1]],
+    ['stays if its own trigger gives it to Bob', { user: keepOwners, member: handOver }, [1, 1, 1]],
+    ['stays if the trigger also creates its user again', { user: comeBack }, [1, 0, 1]],
+    ['is deleted if it still belongs to the user', { user: change({ role: 'x' }) }, [0, 0, 0]],
+  ])('%s', async (_, triggers, counts) => {
+    const { login, node, calls, id } = await start(triggers, 1);
+    await login.addUser(node, { id: 'bob', name: 'Bob', email: 'bob@example.com' });
+    await calls.command('remove', ['user', id]);
+    const found = await node.read((db) => [
+      tableOf(db, 'member').count(),
+      membersOf(db, 'userId', 'bob').count(),
+      membersOf(db, 'organizationId', 'acme').count(),
+    ]);
+    expect(found).toEqual(counts);
+  });
 });
 
 it('control: the records that a trigger sees do not count towards its writes', async () => {
