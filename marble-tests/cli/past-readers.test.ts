@@ -3,9 +3,10 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { plainValues } from '../../adapters/app/model/users.js';
 import { withReader } from '../../adapters/cli/past/readers.js';
 import { PastRecords } from '../../adapters/cli/past/records.js';
+import { DeletedShapes } from '../../adapters/cli/past/shapes.js';
 import * as flags from '../../adapters/cli/past/flags.js';
 import type { Past } from '../../adapters/archive/index.js';
-import { Store } from '../../adapters/store/index.js';
+import { numberKey, Store, toBytes } from '../../adapters/store/index.js';
 
 const { signal } = new AbortController();
 let store: Store;
@@ -49,6 +50,26 @@ it.each([
   await records.list(prefix, { after: 'users/a' });
   const warning: unknown = expect.stringMatching(/users was in the middle of the migration split/);
   expect(write.mock.calls).toEqual(Array.from({ length: count }, () => [warning]));
+});
+
+it('in the middle of a migration, refuses only the deleted records that it has not reached', () => {
+  put('$migrations/users', { names: ['split'], next: 'b' });
+  const shapes = new DeletedShapes();
+  shapes.begin(store.keys);
+  shapes.add({ table: 'users', key: 'a' }, 6);
+  shapes.requireCurrent(store.keys);
+  shapes.add({ table: 'users', key: 'b' }, 7);
+  expect(() => shapes.requireCurrent(store.keys)).toThrow(/users\/b .* migration split/);
+});
+
+it("takes a login's tables as secret if the data has no list of secret tables", async () => {
+  const value = toBytes(numberKey(1) + numberKey(1));
+  store.keyspace.put({ key: '$chain', value, revision: 5, expiry: 0 });
+  for (const key of ['auth.session/1', 'keys/1']) put(key);
+  const secretTables = () => new PastRecords(store.keys, 9, signal).secretTables();
+  expect(await secretTables()).toEqual(['auth.session', '$timers']);
+  put('$secrets', ['keys']);
+  expect(await secretTables()).toEqual(['keys', '$timers']);
 });
 
 it.each([

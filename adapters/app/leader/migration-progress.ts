@@ -24,15 +24,19 @@ export function openPlaceOf({ names, next }: MigrationProgress): number {
   return names.length - Number(next !== null);
 }
 
+/** The number of migrations that this record has passed. */
+export function passedMigrations(progress: MigrationProgress, key: string): number {
+  const hasPassed = progress.next !== null && keyOfText(key) < keyOfText(progress.next);
+  return openPlaceOf(progress) + Number(hasPassed);
+}
+
 /** The name of the next migration that this record will pass. */
 export function awaitedMigration(
   state: AppState,
   table: TableLayout,
   key: string,
 ): string | undefined {
-  const progress = state.progressOf(table);
-  const hasPassed = progress.next !== null && keyOfText(key) < keyOfText(progress.next);
-  return table.migrations[openPlaceOf(progress) + Number(hasPassed)]?.[0];
+  return table.migrations[passedMigrations(state.progressOf(table), key)]?.[0];
 }
 
 /** Such as `1,200 changed, 3 unchanged, 0 deleted`. */

@@ -1,8 +1,8 @@
 /** Finds deleted records that a later migration of their table has missed. */
 import { decodeRecord } from '../../app/data/app-state.js';
 import type { MigrationProgress } from '../../app/data/indexes.js';
-import { keyOfText, ownKeys } from '../../app/data/layout.js';
-import { openPlaceOf } from '../../app/leader/migration-progress.js';
+import { ownKeys } from '../../app/data/layout.js';
+import { passedMigrations } from '../../app/leader/migration-progress.js';
 import { plainValues } from '../../app/model/users.js';
 import type { Change, Records } from '../../store/index.js';
 import { keyOf, withPrefix } from '../../store/index.js';
@@ -34,9 +34,7 @@ export class DeletedShapes {
   }
 
   add({ table, key }: Place, revision: number): void {
-    const progress = this.progress.get(table) ?? { names: [], next: null };
-    const isInBatch = progress.next !== null && keyOfText(key) < keyOfText(progress.next);
-    const passed = openPlaceOf(progress) + Number(isInBatch);
+    const passed = passedMigrations(this.progress.get(table) ?? { names: [], next: null }, key);
     if (passed > (this.oldest.get(table)?.passed ?? Infinity)) return;
     this.oldest.set(table, { table, key, revision, passed });
   }
