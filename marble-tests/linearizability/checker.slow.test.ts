@@ -17,7 +17,8 @@ import {
 } from '../../adapters/testing/linearizability/checker.js';
 import type { Operation } from '../../adapters/testing/linearizability/history.js';
 import { readHistory } from '../../adapters/testing/linearizability/history.js';
-import { sequentialHistory } from './sequential.js';
+import { randomHistory } from './random-history.js';
+import { changeRead, reads, sequentialHistory } from './sequential.js';
 import { sized } from '../search.js';
 
 const scale = sized({ gate: 1, campaign: 5 });
@@ -216,35 +217,6 @@ describe('JSON lines', () => {
   });
 });
 
-/** Few values and times, so that operations overlap. */
-const randomHistory: fc.Arbitrary<Operation[]> = (() => {
-  const value = fc.constantFrom('a', 'b', 'c');
-  const there = fc.oneof({ weight: 3, arbitrary: value }, fc.constant(null));
-  const outcome = fc.constantFrom('ok', 'ok', 'ok', 'unknown', 'fail');
-  const operation = fc
-    .record({
-      op: fc.constantFrom('put', 'get', 'get', 'cas', 'delete'),
-      value,
-      there,
-      expected: there,
-      call: fc.nat(9),
-      duration: fc.nat(5),
-      outcome,
-      tells: fc.boolean(),
-    })
-    .map((each): Operation => {
-      const { op, call, expected } = each;
-      const timed = { client: 1, key: 'x', call, return: call + each.duration };
-      const base = { ...timed, op, outcome: each.outcome } as Operation;
-      if (op === 'delete') return each.tells ? { ...base, expected } : base;
-      if (op === 'get') return { ...base, result: each.there };
-      if (op === 'put') return { ...base, value: each.value };
-      const cas = { ...base, value: each.value, expected };
-      return base.outcome === 'fail' && each.tells ? { ...cas, result: each.there } : cas;
-    });
-  return fc.array(operation, { minLength: 1, maxLength: 6 });
-})();
-
 describe('compared with the definition', () => {
   it('gives the same result for small histories', () => {
     let verdicts = 0;
@@ -293,14 +265,6 @@ const correctHistory = fc
     unknown: fc.constantFrom(0, 0.02, 0.2),
   })
   .map((options) => sequentialHistory(options));
-
-const reads = (operations: readonly Operation[]): Operation[] =>
-  operations.filter((each) => each.op === 'get' && each.outcome === 'ok');
-
-/** Changes the result of one read. */
-function changeRead(operations: Operation[], read: Operation, result: string | null): Operation[] {
-  return operations.map((each) => (each === read ? { ...each, result } : each));
-}
 
 describe('a correct store', () => {
   it('has linearizable histories', () => {

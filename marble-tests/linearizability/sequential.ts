@@ -79,3 +79,15 @@ function outcome(
   if (op === 'cas' && expected !== there) return { outcome: 'fail', result: there };
   return { outcome: 'ok' };
 }
+
+export const reads = (operations: readonly Operation[]): Operation[] =>
+  operations.filter((each) => each.op === 'get' && each.outcome === 'ok');
+
+/** Changes the result of one read. */
+export function changeRead(
+  operations: Operation[],
+  read: Operation,
+  result: string | null,
+): Operation[] {
+  return operations.map((each) => (each === read ? { ...each, result } : each));
+}
