@@ -23,8 +23,15 @@ const restOf = (node, suite) =>
     .filter((file) => /\.campaign\./.test(file) || /\/search\.js'/.test(readFileSync(file, 'utf8')))
     .map((file) => `${fresh} ${vitest(node, `--mode ${suite} ${file}`)}`);
 
+/** The tests in this folder need Go, so only their own part runs them. */
+const porcupine = 'marble-tests/linearizability/porcupine';
+
 const unitTests = (node) =>
-  shares(8).map((share) => `${fresh} ${vitest(node, `--shard ${share}`)}`);
+  shares(8).map(
+    (share) => `${fresh} ${vitest(node, `--shard ${share} --exclude '${porcupine}/**'`)}`,
+  );
+
+const lacksGo = () => (spawnSync('go', ['version']).status === 0 ? undefined : 'Go');
 
 function lacksForImages() {
   if (process.platform !== 'linux' || process.getuid() !== 0) return 'root on Linux';
@@ -53,6 +60,11 @@ export const parts = {
       ),
       vitest(24, "--mode chaos --exclude '**/chaos.test.ts'"),
     ],
+  },
+  porcupine: {
+    about: 'porcupine, which also judges the histories of chaos, agrees with our checker',
+    lacks: lacksGo,
+    jobs: [`${fresh} ${vitest(24, porcupine)}`],
   },
   fuzz: {
     about: 'changed inputs for each decoder and server',
