@@ -7,13 +7,13 @@ import { statSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { setImmediate as turn, setTimeout as sleep } from 'node:timers/promises';
-import { checkHistory, describeFailure } from '../../adapters/testing/linearizability/checker.js';
 import { replaySteps } from '../trace/replay.js';
 import { Violation } from '../trace/rules.js';
 import { linesOfFile } from '../trace/trace-lines.js';
 import type { Workload } from './workload.js';
 import { ChaosCluster } from './chaos-cluster.js';
-import { toCheckable, HistoryFile } from './history-file.js';
+import { checkLinearizability } from './check-linearizability.js';
+import { HistoryFile } from './history-file.js';
 import { Nemesis } from './nemesis.js';
 import { waitForLeader } from './wait-for-leader.js';
 
@@ -72,10 +72,11 @@ async function campaignOn(cluster: ChaosCluster, options: CampaignOptions): Prom
     for (const member of cluster.members) await member.stop();
   }
   history.flush();
-  const { failures } = checkHistory(history.operations.map(toCheckable));
-  for (const failure of failures) cluster.reportViolation(describeFailure(failure));
+  const { violations, summary } = await checkLinearizability(history);
+  for (const text of violations) cluster.reportViolation(text);
   const lines = [
     `operations: ${formatCounts(Object.entries(history.outcomes))}`,
+    summary,
     ...running.check(),
     `longest time without a successful write: ${Math.round(longestWithoutWriteMs)} ms`,
     `traces: ${await replayTraces(cluster)}`,

@@ -6,9 +6,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { checkHistory, describeFailure } from '../../adapters/testing/linearizability/checker.js';
 import { readHistory } from '../../adapters/testing/linearizability/history.js';
-import { toCheckable } from '../chaos/history-file.js';
+import { checkLinearizability } from '../chaos/check-linearizability.js';
 import { replayNodes } from '../trace/replay.js';
 import { linesOfFile } from '../trace/trace-lines.js';
 
@@ -23,12 +22,13 @@ describe('the evidence', { timeout: 3_600_000 }, () => {
     expect(histories.length + traces.length, `${folder} has none`).toBeGreaterThan(0);
   });
 
-  it('has linearizable histories', () => {
+  it('has linearizable histories', async () => {
     for (const name of histories) {
-      const history = readHistory(readFileSync(join(folder, name), 'utf8'));
-      const { failures, operations } = checkHistory(history.map(toCheckable));
-      console.log(`${name}: ${operations} operations`);
-      expect(failures.map(describeFailure), name).toEqual([]);
+      const path = join(folder, name);
+      const operations = readHistory(readFileSync(path, 'utf8'));
+      const { violations, summary } = await checkLinearizability({ path, operations });
+      console.log(`${name}: ${operations.length} operations; ${summary}`);
+      expect(violations, name).toEqual([]);
     }
   });
 
