@@ -128,6 +128,8 @@ const folders: Record<string, TestUserConfig> = {
   // A simulation is bounded by its steps. It may get very little of the processor.
   deployment: { testTimeout: 1_800_000 },
   evidence: {},
+  // A search limits its own processor time.
+  exhaustive: { testTimeout: 3_600_000 },
   fuzz: { fileParallelism: false },
   mutants: {},
   'on-disk': { projects: diskProjects },

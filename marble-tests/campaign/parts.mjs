@@ -51,6 +51,12 @@ export const parts = {
       (file) => `${fresh} ${vitest(20, `--mode deployment ${file}`)}`,
     ),
   },
+  exhaustive: {
+    about: 'every order of events in the core, within larger bounds',
+    jobs: shares(12).map(
+      (share) => `RXRAFT_SHARE=${share} ${vitest(24, '--mode exhaustive scenarios.test')}`,
+    ),
+  },
   chaos: {
     about: 'real processes under random faults',
     jobs: [

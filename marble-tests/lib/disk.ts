@@ -1,5 +1,12 @@
 /** A model of a disk. A crash keeps acknowledged writes, and any number of the oldest others. */
-import type { LogEntry, LogPosition, Recovered, Snapshot, StorageAction } from '../../lib/index.js';
+import type {
+  LogEntry,
+  LogPosition,
+  Message,
+  Recovered,
+  Snapshot,
+  StorageAction,
+} from '../../lib/index.js';
 import { entriesOf, origin, positionedEntries } from '../../lib/index.js';
 
 export class Disk<C, S> {
@@ -24,6 +31,16 @@ export class Disk<C, S> {
   has(position: LogPosition): boolean {
     if (position.index <= this.base.index) return true;
     return this.log[position.index - this.base.index - 1]?.position.term === position.term;
+  }
+
+  /** What must become durable before this message may leave (Figure 2), or null. */
+  missingFor(message: Message<C>, to: string): string | null {
+    const { type } = message;
+    if (message.term !== this.currentTerm) return 'a term';
+    if (type === 'requestVoteCall' && this.votedFor !== message.from) return 'a candidacy';
+    if (type === 'requestVoteReply' && message.voteGranted && this.votedFor !== to) return 'a vote';
+    const acknowledges = type === 'appendEntriesReply' && !message.refused;
+    return acknowledges && !this.has(message.lastPosition) ? 'an acknowledgement' : null;
   }
 
   /** Completes the oldest pending write, and returns its number. */

@@ -280,17 +280,9 @@ export class ManualCluster {
     { to, message }: Extract<TestAction, { type: 'sendMessage' | 'broadcastMessage' }>,
   ): void {
     const { disk } = this.member(from);
-    check(message.term === disk.currentTerm, `${from} sends a term that is not durable`);
-    if (message.type === 'requestVoteCall') {
-      check(disk.votedFor === from, `${from} asks for votes before its own vote is durable`);
-    }
     for (const peer of [to].flat()) {
-      if (message.type === 'requestVoteReply' && message.voteGranted) {
-        check(disk.votedFor === peer, `the vote of ${from} for ${peer} is not durable`);
-      }
-      if (message.type === 'appendEntriesReply' && !message.refused) {
-        check(disk.has(message.lastPosition), `${from} acknowledges entries that are not durable`);
-      }
+      const missing = disk.missingFor(message, peer);
+      check(missing === null, `${from} sends ${missing} that is not durable`);
       this.post({ from, to: peer, input: { type: 'received', message } });
     }
   }

@@ -1,0 +1,42 @@
+/**
+ * Loads the search as one bundle, with or without a planted bug. Vitest turns each import into a
+ * getter, which makes the nodes much slower.
+ */
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { compileFunction } from 'node:vm';
+import { build } from 'esbuild';
+import { planted, root } from '../mutants/workshop.js';
+import type * as diagram from './diagram.js';
+import type * as report from './report.js';
+import type * as scenarios from './scenarios.js';
+import type * as search from './search.js';
+
+export type Build = typeof diagram & typeof report & typeof scenarios & typeof search;
+
+export async function buildWith(bug?: Parameters<typeof planted>[0]): Promise<Build> {
+  const files = ['diagram', 'report', 'scenarios', 'search'];
+  const { outputFiles } = await build({
+    stdin: {
+      contents: files.map((file) => `export * from './${file}.js';`).join('\n'),
+      resolveDir: join(root, 'marble-tests', 'exhaustive'),
+    },
+    bundle: true,
+    packages: 'external',
+    platform: 'node',
+    write: false,
+    plugins: [
+      {
+        name: 'plant',
+        setup: (builder) =>
+          builder.onLoad({ filter: /\.ts$/ }, ({ path }) =>
+            bug && path === join(root, bug.file) ? { contents: planted(bug), loader: 'ts' } : null,
+          ),
+      },
+    ],
+  });
+  const module = { exports: {} };
+  const load = compileFunction(outputFiles[0]?.text ?? '', ['module', 'require']);
+  load.call(null, module, createRequire(import.meta.url));
+  return module.exports as Build;
+}

@@ -1,0 +1,214 @@
+/** One real `Node`, with a disk, a state machine and a client. Nothing happens by itself. */
+import type {
+  Action,
+  ClusterConfig,
+  Input,
+  LogEntries,
+  NodeId,
+  RaftConfig,
+} from '../../lib/index.js';
+import { Node, positionedEntries } from '../../lib/index.js';
+import { Disk } from '../lib/disk.js';
+import type { Envelope, Event } from './events.js';
+import type { Fact } from './properties.js';
+
+type Config = Partial<RaftConfig<string, string>>;
+
+export type Output = Envelope | Fact;
+
+export interface Setup {
+  /** The initial voters. Other nodes wait until they are added. */
+  readonly voters: readonly NodeId[];
+  readonly config?: Config;
+  /** What `c` proposes. */
+  readonly change?: ClusterConfig;
+  readonly member?: typeof Member;
+}
+
+export class Member {
+  protected node: Node<string, string>;
+  protected disk = new Disk<string, string>();
+  /** The state machine lists all entries that it has applied. */
+  private state = '';
+  private commands = 0;
+  private isJoining = false;
+  private outputs: Output[] = [];
+
+  constructor(
+    readonly id: NodeId,
+    protected readonly setup: Setup,
+  ) {
+    this.node = this.start({});
+    this.takeActions();
+  }
+
+  /** The events that need no message, and that no bound counts. */
+  get freeEvents(): Event[] {
+    return this.disk.writes.length > 0 ? ['m', 'w'] : ['m'];
+  }
+
+  /** Returns the messages that the node sends, and the facts that it states. */
+  perform(event: Event): Output[] {
+    this.outputs = [];
+    try {
+      this.handle(event);
+    } catch (error) {
+      this.fail(`(E) ${this.id} throws: ${(error as Error).message}`);
+    }
+    return this.outputs;
+  }
+
+  protected handle(event: Event): void {
+    if (event === 'x') this.restart({});
+    else if (event === 'j') this.isJoining = true;
+    else {
+      const input = this.inputOf(event);
+      if (input !== null) this.handleInput(input);
+    }
+  }
+
+  private inputOf(event: Event): Input<string, string> | null {
+    const { node, disk, setup } = this;
+    if (typeof event === 'object') {
+      if (event.type === 'read') return { type: 'readRequested', reads: event.after };
+      return event.input.type === 'start' ? null : event.input;
+    }
+    switch (event) {
+      case 'w':
+        return disk.writes.length > 0 ? { type: 'persisted', sequence: disk.complete() } : null;
+      case 'm':
+        return { type: 'minimumElapsed' };
+      case 't':
+        return { type: 'timedOut' };
+      case 'p':
+        return node.role === 'leader' ? this.nextCommand() : null;
+      case 'c':
+        return setup.change ? { type: 'configProposed', proposal: 0, config: setup.change } : null;
+      case 'h':
+        return { type: 'transferLeadership', proposal: 0, target: null };
+      case 's':
+        return { type: 'snapshotTaken', index: node.appliedIndex, data: this.state };
+      default:
+        return null;
+    }
+  }
+
+  protected nextCommand(): Input<string, string> {
+    this.commands += 1;
+    return { type: 'proposed', proposal: this.commands, commands: [`${this.id}${this.commands}`] };
+  }
+
+  protected handleInput(input: Input<string, string>): void {
+    const { id, node } = this;
+    const { role, currentTerm, commitIndex, log: before } = node;
+    node.handle(input);
+    const { currentTerm: term, compactedIndex: base, log } = node;
+    const hasLed = role === 'leader' && term === currentTerm;
+    if (hasLed && !log.contains(before.lastPosition)) {
+      this.fail(`(9) Leader Append-Only: ${id} removes entries from its log`);
+    }
+    if (!hasLed && node.role === 'leader') {
+      const entries = [...positionedEntries(log.slice(base, log.lastPosition.index))];
+      const terms = entries.map(({ position }) => position.term);
+      this.outputs.push({ type: 'elected', id, term, base, terms });
+    }
+    if (node.commitIndex > commitIndex) {
+      const position = log.positionAt(node.commitIndex);
+      if (position === null) this.fail(`(5) ${id} commits beyond the end of its log`);
+      else this.outputs.push({ type: 'committed', position, term });
+    }
+    if (this.isJoining) this.isJoining = false;
+    else this.takeActions();
+  }
+
+  private start(recovered: Config): Node<string, string> {
+    const { id, setup } = this;
+    const first = setup.voters.includes(id) && { initialVoters: setup.voters };
+    return new Node({ ...setup.config, ...first, ...recovered, id });
+  }
+
+  protected restart(config: Config): void {
+    this.disk.crash(0);
+    this.node = this.start({ ...this.disk.recover(), ...config });
+    this.state = '';
+    this.isJoining = false;
+    this.takeActions();
+  }
+
+  private takeActions(): void {
+    do for (const action of this.node.take()) this.onAction(action);
+    while (this.node.isMoreDue);
+  }
+
+  private onAction(action: Action<string, string>): void {
+    const { id, disk, outputs } = this;
+    switch (action.type) {
+      case 'persist':
+        disk.writes.push(action);
+        if (action.entries !== null) outputs.push(...this.factsOf(action.entries));
+        return;
+      case 'sendMessage':
+      case 'broadcastMessage':
+        for (const to of [action.to].flat()) {
+          const missing = disk.missingFor(action.message, to);
+          if (missing !== null) this.fail(`(8) ${id} sends ${missing} that is not durable`);
+          this.send(to, { type: 'received', message: action.message });
+        }
+        return;
+      case 'installSnapshot': {
+        const { to, term, snapshot } = action;
+        this.send(to, { type: 'snapshotReceived', from: id, term, snapshot });
+        this.send(id, { type: 'snapshotSent', to });
+        return;
+      }
+      case 'accepted': {
+        // The client takes its command for done when an entry with this position is applied.
+        const { firstPosition: position, proposal } = action;
+        const entry = `${id}${proposal}`;
+        if (proposal > 0) outputs.push({ type: 'logged', position, after: position.term, entry });
+        return;
+      }
+      case 'restore':
+        this.state = action.snapshot.data;
+        outputs.push({ type: 'applied', index: action.snapshot.position.index, state: this.state });
+        return;
+      case 'apply':
+        for (const fact of this.factsOf(action.entries)) {
+          const { term, index } = fact.position;
+          if (!disk.has(fact.position)) this.fail(`(8) ${id} applies an entry that is not durable`);
+          this.state += `${term}.${index} ${fact.entry}; `;
+          outputs.push(fact, { type: 'applied', index, state: this.state });
+        }
+        return;
+      case 'readReady':
+        if (action.reads.some((after) => after > Math.min(action.index, this.node.appliedIndex))) {
+          this.fail(`(linearizable) ${id} answers a read with a stale state`);
+        }
+        return;
+      case 'dropped':
+        if (['contradiction', 'invalid', 'fromSelf'].includes(action.reason)) {
+          this.fail(`(H) ${id} drops a message of ${action.from}: ${action.reason}`);
+        }
+        return;
+      default:
+    }
+  }
+
+  private factsOf(entries: LogEntries<string>): Extract<Fact, { type: 'logged' }>[] {
+    const { log } = this.node;
+    return [...positionedEntries(entries)].map(({ position, entry }) => ({
+      type: 'logged',
+      position,
+      after: (log.positionAt(position.index - 1) ?? entries.prevPosition).term,
+      entry: entry.type === 'command' ? entry.command : JSON.stringify(entry),
+    }));
+  }
+
+  protected send(to: NodeId, input: Envelope['input']): void {
+    this.outputs.push({ type: 'envelope', to, input });
+  }
+
+  private fail(rule: string): void {
+    this.outputs.push({ type: 'broken', rule });
+  }
+}
