@@ -151,7 +151,7 @@ function suiteOf(mode: string): TestUserConfig {
   return {
     ...unit,
     include: isMutating
-      ? [`marble-tests/{lib,determinism}/${name}`]
+      ? [`marble-tests/{lib,paper,determinism}/${name}`]
       : [`marble-tests/**/${name}`, `examples/*/${name}`],
     exclude: [
       ...unit.exclude,

@@ -3,7 +3,7 @@
 import { describe } from 'vitest';
 
 const files = import.meta.glob([
-  '../{lib,determinism,codec,state-machine}/*.test.ts',
+  '../{lib,paper,determinism,codec,state-machine}/*.test.ts',
   // These tests need modules of Node.
   '!../state-machine/{command-at-the-call,realms}.test.ts',
   '../clock/{clock,hidden-tab,turn-scheduler}.test.ts',
