@@ -1,9 +1,10 @@
-/** Checks the list of planted bugs. `mutants/mutants.test.ts` checks that each is found. */
-import { readFileSync } from 'node:fs';
+/** Checks the lists of planted bugs. The tests in `mutants/` check that each bug is found. */
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { transform } from 'esbuild';
 import { describe, expect, it } from 'vitest';
 import { mutants } from './mutants/mutants.js';
+import { removals } from './mutants/removals.js';
 import { planted, root } from './mutants/workshop.js';
 
 const read = (file: string): string => readFileSync(join(root, file), 'utf8');
@@ -38,5 +39,32 @@ describe('the planted bugs', () => {
       const text = read(join('marble-tests', test.file));
       expect(text.replaceAll('\\', ''), name).toContain(test.title);
     }
+  });
+});
+
+describe("the removals of the paper's rules", () => {
+  it.each(removals)('$name: occurs once in lib/, and has valid syntax', async (removal) => {
+    const text = planted(removal);
+    expect(removal.file).toMatch(/^lib\//);
+    expect(text).not.toBe(read(removal.file));
+    await transform(text, { loader: 'ts' });
+  });
+
+  it('name every diagram, in its order', () => {
+    const diagrams = readdirSync(join(root, 'marble-tests', 'paper'))
+      .filter((name) => name.endsWith('.test.ts'))
+      .sort()
+      .flatMap((name) => {
+        const file = `paper/${name}`;
+        const tests = read(join('marble-tests', file))
+          .split(/^ *(?:it|test)(?=[(.])/m)
+          .slice(1);
+        // The title is undefined for a test that is no diagram, or is a table.
+        return tests.map((text) => ({
+          file,
+          title: /^\(\s*(['"])(.+)\1,\s*marbles\(/.exec(text)?.[2],
+        }));
+      });
+    expect(removals.map(({ test }) => test)).toEqual(diagrams);
   });
 });

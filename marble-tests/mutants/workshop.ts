@@ -6,6 +6,7 @@ import type { ChildProcess } from 'node:child_process';
 import { execFile, fork } from 'node:child_process';
 import {
   cpSync,
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -18,13 +19,16 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { transformSync } from 'esbuild';
+import type { JsonTestResults } from 'vitest/node';
 import type { Catch, HuntMessage } from './hunt-process.js';
 import type { Mutant, NamedTest } from './mutant.js';
 
 export const root = fileURLToPath(new URL('../../', import.meta.url));
 
+type Bug = Pick<Mutant, 'name' | 'file' | 'before' | 'after'>;
+
 /** The changed text of a file. Throws unless `before` occurs exactly once. */
-export function planted(mutant: Pick<Mutant, 'name' | 'file' | 'before' | 'after'>): string {
+export function planted(mutant: Bug): string {
   const { name, file, before, after } = mutant;
   const text = readFileSync(join(root, file), 'utf8');
   const parts = text.split(before);
@@ -34,27 +38,16 @@ export function planted(mutant: Pick<Mutant, 'name' | 'file' | 'before' | 'after
   return parts.join(after);
 }
 
+const allSources = ['lib', 'adapters', 'marble-tests'];
+
 export class Workshop {
   private readonly folder = mkdtempSync(join(tmpdir(), 'rxraft-mutants-'));
   private readonly base = join(this.folder, 'base');
   private copies = 0;
 
-  constructor() {
-    const tests = ['mutants', 'deployment', 'key-value'].map((name) => join('marble-tests', name));
-    for (const folder of ['lib', 'adapters', ...tests]) {
-      for (const name of readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })) {
-        if (!name.endsWith('.ts') || name.endsWith('.test.ts')) continue;
-        const file = join(folder, name);
-        writeScript(this.base, file, readFileSync(join(root, file), 'utf8'));
-      }
-    }
-    const simulated = "export * from '../../../marble-tests/deployment/page-file.js';";
-    writeScript(this.base, 'adapters/storage/disk/sqlite-file.ts', simulated);
-    cpSync(join(root, 'package.json'), join(this.base, 'package.json'));
-  }
-
   /** Runs the simulator with a planted bug. Null if it finds nothing in this many seeds. */
   async hunt(mutant: Mutant, seeds: number): Promise<Catch | null> {
+    if (!existsSync(this.base)) this.writeBase();
     const copy = this.copy();
     cpSync(this.base, copy, { recursive: true });
     writeScript(copy, mutant.file, planted(mutant));
@@ -70,17 +63,24 @@ export class Workshop {
   }
 
   /** Whether the test fails with a planted bug. Throws if there is no such test. */
-  async fails(mutant: Mutant, test: NamedTest): Promise<boolean> {
+  async fails(mutant: Bug, test: NamedTest): Promise<boolean> {
+    return (await this.failures(mutant, test)).length > 0;
+  }
+
+  /** The messages with which the test fails. `sources` are the paths that the test needs. */
+  async failures(mutant: Bug, test: NamedTest, sources = allSources): Promise<string[]> {
     const copy = this.copy();
-    for (const name of ['lib', 'adapters', 'marble-tests', 'package.json', 'tsconfig.json']) {
+    for (const name of [...sources, 'package.json', 'tsconfig.json']) {
       cpSync(join(root, name), join(copy, name), { recursive: true });
     }
     writeFileSync(join(copy, 'vitest.config.mjs'), config);
     writeFileSync(join(copy, mutant.file), planted(mutant));
     try {
-      const { failed, passed } = await runTest(copy, test);
-      if (failed + passed === 0) throw new Error(`${mutant.name}: no test "${test.title}" ran`);
-      return failed > 0;
+      const { failures, passed } = await runTest(copy, test);
+      if (failures.length + passed === 0) {
+        throw new Error(`${mutant.name}: no test "${test.title}" ran`);
+      }
+      return failures;
     } finally {
       rmSync(copy, { recursive: true });
     }
@@ -88,6 +88,21 @@ export class Workshop {
 
   close(): void {
     rmSync(this.folder, { recursive: true });
+  }
+
+  /** Writes the unchanged sources as JavaScript. Only the simulator needs them. */
+  private writeBase(): void {
+    const tests = ['mutants', 'deployment', 'key-value'].map((name) => join('marble-tests', name));
+    for (const folder of ['lib', 'adapters', ...tests]) {
+      for (const name of readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })) {
+        if (!name.endsWith('.ts') || name.endsWith('.test.ts')) continue;
+        const file = join(folder, name);
+        writeScript(this.base, file, readFileSync(join(root, file), 'utf8'));
+      }
+    }
+    const simulated = "export * from '../../../marble-tests/deployment/page-file.js';";
+    writeScript(this.base, 'adapters/storage/disk/sqlite-file.ts', simulated);
+    cpSync(join(root, 'package.json'), join(this.base, 'package.json'));
   }
 
   private copy(): string {
@@ -98,9 +113,14 @@ export class Workshop {
   }
 }
 
-/** A minimal configuration starts faster. */
+/** A minimal configuration starts faster. Messages of failures contain the whole values. */
 const config = `export default {
-  test: { include: ['marble-tests/**/*.test.ts'], watch: false, testTimeout: 60_000 },
+  test: {
+    include: ['marble-tests/**/*.test.ts'],
+    watch: false,
+    testTimeout: 60_000,
+    chaiConfig: { truncateThreshold: 0 },
+  },
 };`;
 
 const tsconfigRaw = readFileSync(join(root, 'tsconfig.json'), 'utf8');
@@ -139,7 +159,7 @@ function resultOf(child: ChildProcess): Promise<Catch | null> {
 function runTest(
   folder: string,
   { file, title }: NamedTest,
-): Promise<{ readonly failed: number; readonly passed: number }> {
+): Promise<{ readonly failures: string[]; readonly passed: number }> {
   const report = join(folder, 'report.json');
   const pattern = title.replace(/[.*+?^${}()|[\]\\]/g, '\\$&').replace(/%[a-z]/g, '.*');
   const args = ['run', join('marble-tests', file), '--testNamePattern', pattern];
@@ -152,10 +172,14 @@ function runTest(
       { cwd: folder, env: Object.fromEntries(own) },
       (_, __, stderr) => {
         try {
-          const { numFailedTests: failed, numPassedTests: passed } = JSON.parse(
+          const { testResults, numPassedTests: passed } = JSON.parse(
             readFileSync(report, 'utf8'),
-          ) as { numFailedTests: number; numPassedTests: number };
-          resolve({ failed, passed });
+          ) as JsonTestResults;
+          const failures = testResults
+            .flatMap(({ assertionResults }) => assertionResults)
+            .filter(({ status }) => status === 'failed')
+            .map(({ failureMessages }) => failureMessages?.join('\n') ?? '');
+          resolve({ failures, passed });
         } catch {
           reject(new Error(`${file} does not run: ${stderr}`));
         }
