@@ -7,14 +7,24 @@ type Test = string | readonly [file: string, title: string];
 
 const failures: Record<string, readonly [failure: string, first: Test, ...others: Test[]]> = {
   // A. Elections, terms and votes
-  A1: ['A node with old entries wins an election, because its log is longer', 'lib/election'],
-  A2: ['A vote is sent before it is on disk, and given again after a restart', 'lib/commitment'],
+  A1: [
+    'A node with old entries wins an election, because its log is longer',
+    ['paper/3-request-vote', 'the later last term wins'],
+    ['paper/3-request-vote', 'votes only for a log that is at least as long'],
+  ],
+  A2: [
+    'A vote is sent before it is on disk, and given again after a restart',
+    ['paper/1-state', 'votedFor is on disk before the vote is sent'],
+  ],
   A3: [
     'Term and vote are saved in two steps, and a crash between them mixes them up',
     'lib/commitment',
   ],
   A4: ['A node that steps down within a term loses its vote', 'lib/election'],
-  A5: ['A candidate ignores the elected leader of its own term', 'lib/election'],
+  A5: [
+    'A candidate ignores the elected leader of its own term',
+    ['paper/4-rules-for-servers', 'become followers with a call of the new leader'],
+  ],
   A7: ['Repeated or old votes are counted, and elect a leader without a majority', 'lib/election'],
   A8: [
     'A node answers before it has saved a higher term',
@@ -34,15 +44,18 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   A14: ['The majority of a small or even number of voters is computed wrong', 'lib/cluster-config'],
 
   // B. Replication and commitment
-  B1: ['A follower acknowledges entries that are not on its disk', 'lib/commitment'],
+  B1: [
+    'A follower acknowledges entries that are not on its disk',
+    ['paper/1-state', 'log entries are on disk before they are acknowledged'],
+  ],
   B2: ['The leader counts itself before its own write is on disk', 'lib/commitment'],
   B3: [
     'An entry of an older term is committed by counting its copies (Figure 8)',
-    'lib/commitment',
+    ['paper/6-figure-8', 'does not commit the entry of term 2 on a majority'],
   ],
   B4: [
     'A new leader writes no entry of its term, and older entries stay uncommitted',
-    'lib/commitment',
+    ['paper/9-reads', 'and with it all earlier entries'],
   ],
   B5: ['A short or late message truncates the log without a conflict', 'lib/replication'],
   B7: [
@@ -51,7 +64,7 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   ],
   B8: [
     'A follower commits up to the end of its log, not only up to the last new entry',
-    'lib/commitment',
+    ['paper/2-append-entries', 'min(leaderCommit, index of last new entry)'],
   ],
   B9: [
     'A follower takes the commit index of a message that does not match its log',
@@ -59,6 +72,8 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   ],
   B11: [
     'A late acknowledgement moves `matchIndex` back, or one from before a restart raises it',
+    ['paper/1-state', 'a late reply does not lower it'],
+    ['paper/1-state', 'reinitialized after election'],
     'lib/calls',
     'lib/scenarios',
   ],
@@ -77,15 +92,23 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   B17: ['A batch with a change of members is committed by one quorum as a whole', 'lib/membership'],
   B20: ['A node sends messages to itself', 'lib/calls', 'network/websocket-network'],
   B22: ['Entries are out of order, or have a later term than their message', 'lib/replication'],
-  B23: ['Repeated, late or replayed messages change the log', 'lib/replication', 'lib/scenarios'],
+  B23: [
+    'Repeated, late or replayed messages change the log',
+    ['paper/2-append-entries', 'any new entries not already in the log'],
+    'lib/scenarios',
+  ],
 
   // C. Snapshots
   C1: [
     'An old snapshot removes newer entries, or sets the state back',
     'lib/compaction',
+    ['paper/8-figure-13', 'keeps the entries after the snapshot'],
     'state-machine/state-machine',
   ],
-  C2: ['A conflicting entry at the end of a snapshot is kept', 'lib/compaction'],
+  C2: [
+    'A conflicting entry at the end of a snapshot is kept',
+    ['paper/8-figure-13', 'otherwise discards its entire log'],
+  ],
   C3: ['A message that begins before the snapshot is refused, again and again', 'lib/compaction'],
   C5: ['A snapshot does not have the members', 'lib/compaction'],
   C6: ['A snapshot has a change of members that is not committed', 'lib/compaction'],
@@ -124,7 +147,9 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   D4: ['A change of members stays in effect after its entry was truncated', 'lib/membership'],
   D6: [
     'During a change, the votes of old and new members are counted together',
-    'lib/membership',
+    ['paper/7-joint-consensus', 'a majority of C_old alone commits nothing'],
+    ['paper/7-joint-consensus', 'a majority of C_new alone commits nothing'],
+    ['paper/7-joint-consensus', 'separate majorities from both the old and new'],
     'lib/reads',
   ],
   D7: ['The joint configuration ends before it is committed', 'lib/membership'],
@@ -132,6 +157,7 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   D11: [
     'A removed or isolated node deposes working leaders',
     'lib/election-timers',
+    ['paper/7-joint-consensus', 'servers ignore vote requests for the minimum election timeout'],
     [
       'lib/scenarios',
       'S11: a removed node that got no removal notice deposes no leader (thesis §4.2.3)',
@@ -144,7 +170,7 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   D13: [
     'A non-voter asks for votes, or is counted',
     'lib/election-timers',
-    'lib/commitment',
+    ['paper/7-joint-consensus', 'new servers first catch up as non-voters'],
     ['lib/reads', 'E3, D18: voters: non-voters and removed nodes do not count (thesis §6.4)'],
   ],
   D14: [
@@ -172,9 +198,16 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   D20: ['An isolated old leader changes the members', 'lib/membership'],
 
   // E. Reads and answers to clients
-  E1: ['A new leader answers a read before it has committed an entry of its term', 'lib/reads'],
+  E1: [
+    'A new leader answers a read before it has committed an entry of its term',
+    ['paper/9-reads', 'a read waits until the leader has committed an entry of its own term'],
+  ],
   E2: ['An answer to an older request confirms a new read', 'lib/reads'],
-  E3: ['Answers from before a read confirm it', 'lib/reads'],
+  E3: [
+    'Answers from before a read confirm it',
+    ['paper/9-reads', 'a heartbeat that was sent before the read does not confirm it'],
+    'lib/reads',
+  ],
   E4: ['A read is never answered', 'lib/reads', 'state-machine/state-machine'],
   E6: ['A paused leader answers reads, because its lease still looks valid', 'lib/scenarios'],
   // E7 does not apply, because there are no leases:
@@ -251,10 +284,7 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
       'a batch of several records is recovered as a whole or not at all',
     ],
     'storage/durable-writes',
-    [
-      'lib/replication',
-      'deletes "the existing entry and all that follow it", in one write with the new ones',
-    ],
+    ['paper/2-append-entries', 'deletes a conflicting entry'],
   ],
   G9: [
     'A crash between a snapshot and the deletion of the log loses entries',
@@ -405,7 +435,10 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
     'lib/calls',
     'state-machine/state-machine',
   ],
-  J6: ['A restarted node has term 0 and no vote', 'lib/election'],
+  J6: [
+    'A restarted node has term 0 and no vote',
+    ['paper/1-state', 'a restarted server keeps its term and its vote'],
+  ],
   J7: ['A late heartbeat truncates committed entries', 'lib/replication'],
   J8: [
     'Each command resends all that are pending, and is synced alone',

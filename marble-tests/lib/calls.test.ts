@@ -1,27 +1,18 @@
 /** Log replication (§5.3) on the leader. */
 import { describe, expect, it } from 'vitest';
 import type { AppendEntriesCall, Message } from '../../lib/index.js';
-import { raft } from '../../lib/index.js';
-import { marbles } from '../marbles.js';
-import type { TestNode, TestInput, TestAction } from './alphabet.js';
+import type { TestNode, TestInput } from './alphabet.js';
 import {
-  abc,
   accepted,
   at,
-  broadcast,
   call,
   campaign,
   commandsAfter,
-  showing,
   dropped,
-  entriesAfter,
   handle,
   leading,
   minimumElapsed,
   only,
-  persisted,
-  preVoteCall,
-  preVoted,
   proposed,
   received,
   rejected,
@@ -33,7 +24,6 @@ import {
   started,
   timedOut,
   vote,
-  voteCall,
 } from './alphabet.js';
 
 const one = restarted([1], { announceCommits: false });
@@ -50,33 +40,6 @@ function progress(
 }
 
 describe('a leader', () => {
-  it(
-    'sends entries to all followers before earlier ones are acknowledged (§5.3)',
-    marbles((m) => {
-      const inputs: Record<string, TestInput> = {
-        t: timedOut,
-        g: preVoted,
-        p: persisted(1),
-        v: received(vote('b', 2)),
-        x: proposed(1, 'x'),
-        y: proposed(2, 'y', 'z'),
-      };
-      const to = ['b', 'c'];
-      const actions: Record<string, TestAction> = {
-        P: broadcast(to, preVoteCall('a', 1, at(1, 1))),
-        c: broadcast(to, voteCall('a', 2, at(1, 1))),
-        m: broadcast(to, call('a', 2, { prev: at(1, 1), terms: [2] })),
-        X: broadcast(to, call('a', 2, { round: 2, entries: commandsAfter(at(2, 2), ['x']) })),
-        Y: broadcast(to, call('a', 2, { round: 3, entries: commandsAfter(at(2, 3), ['y', 'z']) })),
-        h: broadcast(to, call('a', 2, { round: 4, prev: at(2, 5) })),
-      };
-      const input$ = m.hot('tgpv-x-y-t-', inputs);
-      const expected = '    P-cm-X-Y-h-';
-      const output$ = input$.pipe(raft(one), showing('broadcastMessage', 'sendMessage'));
-      m.expect(output$).toBeObservable(expected, actions);
-    }),
-  );
-
   it('appends the proposals of a turn in order, and sends them in one call (§5.3)', () => {
     const node = leading(one, 'b');
     const actions = handle(node, proposed(1, 'x'), proposed(2, 'y', 'z'));
@@ -180,12 +143,6 @@ describe('a reply', () => {
     return node;
   };
 
-  it('B11: a delayed acknowledgement does not lower matchIndex (§5.3)', () => {
-    const node = settled();
-    handle(node, received(reply('b', 2, { round: 1, last: at(2, 2) })));
-    expect(progress(node, 'b')).toMatchObject({ matchIndex: 5, nextIndex: 6 });
-  });
-
   it('B11: a follower that has restarted with a shorter log is asked from there on', () => {
     const node = settled();
     const older = received(reply('b', 2, { round: 2, last: at(2, 5) }));
@@ -195,23 +152,6 @@ describe('a reply', () => {
     expect(progress(node, 'b')).toMatchObject({ matchIndex: 1 });
     expect(handle(node, older)).toEqual([dropped('b', 'staleRound')]);
     expect(progress(node, 'b')).toMatchObject({ matchIndex: 1 });
-  });
-
-  it('B11: matchIndex is "reinitialized after election" (Figure 2)', () => {
-    const voters = ['a', 'b', 'c', 'd', 'e'];
-    const entries = entriesAfter(at(0, 0), [1], { ...abc, voters });
-    const node = leading(restarted([1], { entries }), 'b', 'c');
-    settle(node, proposed(1, 'x', 'y', 'z'));
-    settle(node, received(reply('b', 2, { round: 2, last: at(2, 5) })));
-    // d becomes leader, and then a again, with other entries at the same indexes.
-    settle(node, received(call('d', 3, { prev: at(1, 1), terms: [3] })), minimumElapsed);
-    campaign(node);
-    settle(node, received(vote('b', 4)), received(vote('c', 4)));
-    expect(node.peers).toEqual(
-      ['b', 'c', 'd', 'e'].map((id) => ({ id, matchIndex: 0, nextIndex: 4 })),
-    );
-    settle(node, received(reply('c', 4, { round: 3, last: at(4, 3) })));
-    expect(node.commitIndex).toBe(0);
   });
 
   it('B11: a follower that is still writing a snapshot keeps its matchIndex (§7)', () => {

@@ -1,16 +1,12 @@
 /** Commitment (§5.3, §5.4.2) and durable writes (Figure 2). */
 import { describe, expect, it } from 'vitest';
-import { InvariantError, Node, raft } from '../../lib/index.js';
-import { marbles } from '../marbles.js';
-import type { TestNode, TestInput, TestAction } from './alphabet.js';
+import { InvariantError, Node } from '../../lib/index.js';
+import type { TestNode, TestInput } from './alphabet.js';
 import {
-  abc,
-  apply,
   at,
   call,
   committed,
   configProposed,
-  showing,
   entriesAfter,
   handle,
   leading,
@@ -18,13 +14,11 @@ import {
   only,
   persist,
   persisted,
-  preVoted,
   pristine,
   proposed,
   received,
   reply,
   restarted,
-  send,
   sent,
   settle,
   started,
@@ -41,70 +35,12 @@ function have(place: ReturnType<typeof at>, ...ids: string[]): TestInput[] {
 }
 
 describe('a leader', () => {
-  it(
-    'commits an entry that is "replicated on a majority of the servers", and applies it (§5.3)',
-    marbles((m) => {
-      const inputs: Record<string, TestInput> = {
-        t: timedOut,
-        g: preVoted,
-        p: persisted(1),
-        v: received(vote('b', 2)),
-        q: persisted(2),
-        x: proposed(1, '2.3'),
-        b: received(reply('b', 2, { round: 1, last: at(2, 2) })),
-        r: persisted(3),
-        c: received(reply('c', 2, { round: 2, last: at(2, 3) })),
-      };
-      const actions: Record<string, TestAction> = {
-        A: apply(logOf(1, 2)),
-        C: committed(2),
-        B: apply(entriesAfter(at(2, 2), [2])),
-        D: committed(3),
-      };
-      const input$ = m.hot('tgpvqxb---rc---', inputs);
-      const expected = '    ------(AC)-(BD)';
-      const output$ = input$.pipe(raft(restarted([1])), showing('apply', 'committed'));
-      m.expect(output$).toBeObservable(expected, actions);
-    }),
-  );
-
-  it('B3: "only log entries from the leader’s current term are committed by counting" (§5.4.2)', () => {
-    // Figure 8 (c): S1 leads term 4, and its entry of term 2 is on three of five servers.
-    const config = { currentTerm: 3, entries: entriesAfter(at(0, 0), [1, 2], five) };
-    const s1 = leading(restarted([1, 2], config), 'b', 'c');
-    expect(s1.log.lastPosition).toEqual(at(4, 3));
-    settle(s1, received(reply('b', 4, { refused: true, last: at(1, 1) })));
-    settle(s1, received(reply('b', 4, { round: 1, last: at(2, 2) })));
-    settle(s1, received(reply('c', 4, { round: 1, last: at(2, 2) })));
-    expect(s1.peers.filter((peer) => peer.matchIndex >= 2)).toHaveLength(2);
-    expect(s1.commitIndex).toBe(0);
-    // Figure 8 (e): a majority has its entry of term 4, which commits all entries before it.
-    settle(s1, received(reply('b', 4, { round: 1, last: at(4, 3) })));
-    expect(s1.commitIndex).toBe(0);
-    settle(s1, received(reply('c', 4, { round: 1, last: at(4, 3) })));
-    expect(s1.commitIndex).toBe(3);
-  });
-
-  it('B4: commits earlier entries with "a blank no-op entry" of its own term (§8)', () => {
-    const node = leading(restarted([1, 1, 1]), 'b');
-    const actions = settle(node, ...have(at(2, 4), 'b'));
-    expect(only(actions, 'committed')).toEqual([committed(4)]);
-    expect(only(actions, 'apply')).toEqual([apply(logOf(1, 1, 1, 2))]);
-  });
-
   it('B16: compares indexes as numbers: of 10, 9 and 1 the majority has 9', () => {
     const node = leading(restarted([1]), 'b');
     settle(node, proposed(1, ...Array<string>(8).fill('x')));
     expect(node).toMatchObject({ durableIndex: 10 });
     settle(node, received(reply('b', 2, { round: 2, last: at(2, 9) })));
     expect(node.commitIndex).toBe(9);
-  });
-
-  it('D13: does not count non-voters (§6)', () => {
-    const config = { ...abc, nonVoters: ['d', 'e'] };
-    const node = leading(restarted([1], { entries: entriesAfter(at(0, 0), [1], config) }), 'b');
-    settle(node, ...have(at(2, 2), 'd', 'e'));
-    expect(node).toMatchObject({ role: 'leader', commitIndex: 0 });
   });
 
   it('A11: a single voter waits for its own disk before it leads, and before it commits', () => {
@@ -161,26 +97,11 @@ describe('a leader', () => {
 describe('a follower', () => {
   const follower = (): TestNode => started(restarted([1, 1, 1, 1], { currentTerm: 2 }));
 
-  it('B8: "commitIndex = min(leaderCommit, index of last new entry)" (Figure 2)', () => {
-    const node = follower();
-    const actions = settle(node, received(call('b', 2, { prev: at(1, 2), commit: 4 })));
-    expect(only(actions, 'committed')).toEqual([committed(2)]);
-    settle(node, received(call('b', 2, { round: 2, prev: at(1, 2), terms: [1], commit: 9 })));
-    expect(node.commitIndex).toBe(3);
-  });
-
   it('B9: ignores the commit index of a call that does not match its log', () => {
     const node = follower();
     const actions = settle(node, received(call('b', 2, { prev: at(1, 9), commit: 9 })));
     expect(only(actions, 'committed')).toEqual([]);
     expect(sent(actions)).toEqual([['b', reply('a', 2, { refused: true, last: at(1, 4) })]]);
-  });
-
-  it('never lowers its commit index (Figure 2)', () => {
-    const node = follower();
-    settle(node, received(call('b', 2, { prev: at(1, 4), commit: 4 })));
-    settle(node, received(call('b', 2, { round: 2, prev: at(1, 4), commit: 1 })));
-    expect(node).toMatchObject({ commitIndex: 4, appliedIndex: 4 });
   });
 
   it('G12: does not commit entries that it has lost, until it gets them again', () => {
@@ -224,43 +145,6 @@ describe('a commit update', () => {
 });
 
 const one = restarted([1]);
-
-describe('a message that depends on unsaved state', () => {
-  it(
-    'A2: a vote is sent when it is durable (Figure 2)',
-    marbles((m) => {
-      const inputs = { v: received(voteCall('b', 2, at(1, 1))), p: persisted(1) };
-      const actions: Record<string, TestAction> = {
-        w: persist(1, { vote: [2, 'b'] }),
-        g: send('b', vote('a', 2)),
-      };
-      const input$ = m.hot('-v---p-', inputs);
-      const expected = '    -w---g-';
-      const output$ = input$.pipe(raft(one), showing('persist', 'sendMessage'));
-      m.expect(output$).toBeObservable(expected, actions);
-    }),
-  );
-
-  it(
-    'B1: entries are acknowledged when they are durable, an empty call at once (Figure 2)',
-    marbles((m) => {
-      const inputs: Record<string, TestInput> = {
-        e: received(call('b', 1, { prev: at(1, 1), terms: [1] })),
-        h: received(call('b', 1, { round: 2, prev: at(1, 2) })),
-        p: persisted(1),
-      };
-      const actions: Record<string, TestAction> = {
-        w: persist(1, { entries: entriesAfter(at(1, 1), [1]) }),
-        y: send('b', reply('a', 1, { round: 2, last: at(1, 1) })),
-        Y: send('b', reply('a', 1, { round: 2, last: at(1, 2) })),
-      };
-      const input$ = m.hot('-e--h--p-', inputs);
-      const expected = '    -w--y--Y-';
-      const output$ = input$.pipe(raft(one), showing('persist', 'sendMessage'));
-      m.expect(output$).toBeObservable(expected, actions);
-    }),
-  );
-});
 
 describe('a write', () => {
   it('A3: has the term, the vote and the entries of a turn (Figure 2)', () => {

@@ -251,15 +251,6 @@ describe('a snapshot from the leader', () => {
     expect(node.log.snapshotPosition).toEqual(at(0, 0));
   });
 
-  it('C1: "entries following the snapshot are still valid and must be retained" (§7)', () => {
-    const node = follower([1, 1, 1, 1, 1], 2);
-    const actions = settle(node, snapshotReceived('b', 3, snapshotAt(at(1, 4))));
-    expect(only(actions, 'persist')).toEqual([persist(1, { snapshot: snapshotAt(at(1, 4)) })]);
-    expect(node.log.slice(4, 5)).toEqual(entriesAfter(at(1, 4), [1]));
-    expect(node).toMatchObject({ commitIndex: 4, appliedIndex: 4, durableIndex: 5 });
-    expect(only(actions, 'restore')).toHaveLength(1);
-  });
-
   it('S4: keeps the entries after it that arrived in the same turn (§7)', () => {
     const node = follower([1, 1], 2);
     const entries = received(call('b', 3, { round: 2, prev: at(1, 2), terms: [3, 3, 3] }));
@@ -270,14 +261,6 @@ describe('a snapshot from the leader', () => {
     expect(sentTo(handle(node, persisted(1)), 'b')).toEqual([
       reply('a', 3, { round: 2, last: at(3, 5) }),
     ]);
-  });
-
-  it('C2: replaces the entire log if that conflicts with it, also at its last index (§7)', () => {
-    const node = follower([1, 1, 1, 2, 2], 2);
-    settle(node, snapshotReceived('b', 3, snapshotAt(at(3, 4))));
-    expect(node.log.lastPosition).toEqual(at(3, 4));
-    const next = received(call('b', 3, { round: 2, prev: at(3, 4), terms: [3] }));
-    expect(sentTo(settle(node, next), 'b')).toEqual([reply('a', 3, { round: 2, last: at(3, 5) })]);
   });
 
   it('C3: is followed by a call that begins before it: compacted entries match (§7)', () => {

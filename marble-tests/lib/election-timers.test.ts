@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { clusterOf, raft } from '../../lib/index.js';
 import { marbles } from '../marbles.js';
-import type { TestInput, TestAction } from './alphabet.js';
+import type { TestAction } from './alphabet.js';
 import {
   at,
   call,
@@ -43,50 +43,11 @@ const timers: Record<string, TestAction> = {
 
 describe('the election timer', () => {
   it(
-    'A10: restarts with each election (§5.2)',
-    marbles((m) => {
-      const input$ = m.hot('-t-g-t-t-', { t: timedOut, g: preVoted });
-      const expected = '    ss-S-S-S-';
-      const output$ = input$.pipe(raft(one), showing('setElectionTimeout'));
-      m.expect(output$).toBeObservable(expected, timers);
-    }),
-  );
-
-  it(
     'becomes the heartbeat interval of a leader (§5.2)',
     marbles((m) => {
       const inputs = { t: timedOut, g: preVoted, p: persisted(1), v: received(vote('b', 2)) };
       const input$ = m.hot('-tgpv-t-t-', inputs);
       const expected = '    ssS-T-T-T-';
-      const output$ = input$.pipe(raft(one), showing('setElectionTimeout'));
-      m.expect(output$).toBeObservable(expected, timers);
-    }),
-  );
-
-  it(
-    'restarts with a message of the leader and with a granted vote (§5.2)',
-    marbles((m) => {
-      const inputs: Record<string, TestInput> = {
-        v: received(voteCall('c', 2, at(1, 1))),
-        h: received(call('b', 3, { prev: at(1, 1) })),
-        i: received(call('b', 3, { round: 2, prev: at(2, 7) })),
-      };
-      const input$ = m.hot('-v-h-i-', inputs);
-      const expected = '    ss-s-s-';
-      const output$ = input$.pipe(raft(one), showing('setElectionTimeout'));
-      m.expect(output$).toBeObservable(expected, timers);
-    }),
-  );
-
-  it(
-    'S16: does not restart with a refused vote or a message of an older term (§5.2)',
-    marbles((m) => {
-      const inputs = {
-        v: received(voteCall('c', 8, at(0, 9))),
-        o: received(call('b', 1, { prev: at(1, 1) })),
-      };
-      const input$ = m.hot('-v-o-', inputs);
-      const expected = '    s----';
       const output$ = input$.pipe(raft(one), showing('setElectionTimeout'));
       m.expect(output$).toBeObservable(expected, timers);
     }),
@@ -107,27 +68,6 @@ describe('the election timer', () => {
 });
 
 describe('while a leader is alive', () => {
-  it(
-    'S13, D11: nodes vote only after the minimum election timeout (thesis §4.2.3)',
-    marbles((m) => {
-      const inputs: Record<string, TestInput> = {
-        h: received(call('b', 1, { prev: at(1, 1) })),
-        v: received(voteCall('c', 2, at(1, 1))),
-        e: minimumElapsed,
-        p: persisted(1),
-      };
-      const actions = {
-        r: send('b', reply('a', 1, { last: at(1, 1) })),
-        x: dropped('c', 'leaderAlive'),
-        g: send('c', vote('a', 2)),
-      };
-      const input$ = m.hot('-h-v-e-v-p-', inputs);
-      const expected = '    -r-x-----g-';
-      const output$ = input$.pipe(raft(one), showing('sendMessage', 'dropped'));
-      m.expect(output$).toBeObservable(expected, actions);
-    }),
-  );
-
   it('D11: a vote request does not raise the term (thesis §4.2.3)', () => {
     const node = started(one);
     handle(node, received(call('b', 1, { prev: at(1, 1) })));

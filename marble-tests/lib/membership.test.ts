@@ -1,25 +1,20 @@
 /** Membership changes by joint consensus (§6). */
 import { describe, expect, it } from 'vitest';
 import type { ClusterConfig } from '../../lib/index.js';
-import { clusterOf, raft, toFinalConfig, toDemoted, toJointConsensus } from '../../lib/index.js';
-import { marbles } from '../marbles.js';
-import type { TestInput, TestAction } from './alphabet.js';
+import { clusterOf, toFinalConfig, toDemoted, toJointConsensus } from '../../lib/index.js';
+import type { TestInput } from './alphabet.js';
 import {
   abc,
   accepted,
   at,
   call,
   campaign,
-  committed,
   configChanged,
   configProposed,
-  showing,
   entriesAfter,
   handle,
   leading,
   only,
-  persisted,
-  preVoted,
   pristine,
   proposed,
   received,
@@ -29,7 +24,6 @@ import {
   send,
   settle,
   started,
-  timedOut,
   vote,
 } from './alphabet.js';
 import { ManualCluster } from './manual-cluster.js';
@@ -45,46 +39,6 @@ const quiet = restarted([1], { announceCommits: false });
 function have(index: number, round: number, ...ids: string[]): TestInput[] {
   return ids.map((id) => received(reply(id, 2, { round, last: at(2, index) })));
 }
-
-describe('a change of members', () => {
-  const inputs: Record<string, TestInput> = {
-    t: timedOut,
-    g: preVoted,
-    p: persisted(1),
-    v: received(vote('b', 2)),
-    q: persisted(2),
-    1: received(reply('b', 2, { last: at(2, 2) })),
-    j: configProposed(1, joint),
-    x: configProposed(2, { ...joint, newVoters: ['a'] }),
-    r: persisted(3),
-    s: persisted(4),
-    2: received(reply('b', 2, { round: 2, last: at(2, 3) })),
-    3: received(reply('c', 2, { round: 2, last: at(2, 3) })),
-    4: received(reply('d', 2, { round: 2, last: at(2, 3) })),
-    5: received(reply('c', 2, { round: 3, last: at(2, 4) })),
-    6: received(reply('e', 2, { round: 3, last: at(2, 4) })),
-  };
-  const actions: Record<string, TestAction> = {
-    o: configChanged(abc, 1),
-    z: committed(2),
-    a: accepted(1, at(2, 3)),
-    J: configChanged(joint, 3),
-    C: committed(3),
-    N: configChanged(final, 4),
-    D: committed(4),
-    n: rejected(2, 'changeInProgress', 'a'),
-  };
-  const types = ['configChanged', 'committed', 'accepted', 'rejected'] as const;
-
-  it(
-    'commits C_old,new, then C_new (§6)',
-    marbles((m) => {
-      const input$ = m.hot('tgpvq1-j--r23---4---s5-6-', inputs);
-      const expected = '    o----z-(aJ)-----(NC)---D-';
-      m.expect(input$.pipe(raft(quiet), showing(...types))).toBeObservable(expected, actions);
-    }),
-  );
-});
 
 describe('the latest configuration', () => {
   it('D3: is used "regardless of whether the entry is committed" (§6)', () => {
@@ -129,25 +83,6 @@ describe('the latest configuration', () => {
 });
 
 describe('joint consensus', () => {
-  it('D6: needs both majorities to commit (§6)', () => {
-    const node = leading(quiet, 'b');
-    settle(node, ...have(2, 1, 'b'));
-    settle(node, configProposed(1, joint));
-    settle(node, ...have(3, 2, 'd', 'e'));
-    expect(node.commitIndex).toBe(2);
-    settle(node, ...have(3, 2, 'c'));
-    expect(node.commitIndex).toBe(3);
-  });
-
-  it('D6: needs both majorities to elect a leader (§6)', () => {
-    const log = { ...entriesAfter(at(0, 0), [1, 1]), commands: null };
-    const configs = [...log.configs, { index: 2, config: joint }];
-    const config = restarted([1, 1], { entries: { ...log, configs } });
-    expect(leading(config, 'b').role).toBe('candidate');
-    expect(leading(config, 'd', 'e').role).toBe('candidate');
-    expect(leading(config, 'c', 'd').role).toBe('leader');
-  });
-
   it('D7: is completed by a new leader (§6)', () => {
     const log = { ...entriesAfter(at(0, 0), [1, 1]), commands: null };
     const configs = [...log.configs, { index: 2, config: joint }];

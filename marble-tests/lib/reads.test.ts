@@ -64,15 +64,6 @@ const actions: Record<string, TestAction> = {
 
 describe('a read', () => {
   it(
-    'is answered after "exchanging heartbeat messages with a majority of the cluster" (§8)',
-    marbles((m) => {
-      const input$ = m.hot('tgpvq1-R---2--', inputs);
-      const expected = '    -----------R--';
-      m.expect(input$.pipe(raft(quiet), showing('readReady'))).toBeObservable(expected, actions);
-    }),
-  );
-
-  it(
     'is confirmed, with all other waiting reads, by any round that began after it (thesis §6.4)',
     marbles((m) => {
       const input$ = m.hot('tgpvq1-R-S----3-', inputs);
@@ -82,33 +73,10 @@ describe('a read', () => {
   );
 
   it(
-    'E3: is not confirmed by a round that began before it (thesis §6.4)',
-    marbles((m) => {
-      const input$ = m.hot('tgpvq1-t--R-2--3-', inputs);
-      const expected = '    ---------------R-';
-      m.expect(input$.pipe(raft(quiet), showing('readReady'))).toBeObservable(expected, actions);
-    }),
-  );
-
-  it(
     'E2: is not confirmed by a delayed reply to an earlier round',
     marbles((m) => {
       const input$ = m.hot('tgpvq1-R-2--S--2-2--3-', inputs);
       const expected = '    ---------R----------S-';
-      m.expect(input$.pipe(raft(quiet), showing('readReady'))).toBeObservable(expected, actions);
-    }),
-  );
-
-  it(
-    'E1: waits until the leader "has committed an entry from its term" (§8)',
-    marbles((m) => {
-      const held: Record<string, TestInput> = {
-        ...inputs,
-        2: received(reply('b', 2, { round: 2, last: at(1, 1) })),
-        3: received(reply('b', 2, { round: 3, last: at(2, 2) })),
-      };
-      const input$ = m.hot('tgpvq-R-2-t-3-', held);
-      const expected = '    ------------R-';
       m.expect(input$.pipe(raft(quiet), showing('readReady'))).toBeObservable(expected, actions);
     }),
   );
@@ -162,13 +130,6 @@ describe('the index of a read', () => {
 });
 
 describe('a read is refused', () => {
-  it("E4: by a follower, with the leader's id (§8)", () => {
-    const node = started(quiet);
-    expect(handle(node, readRequested(1))).toEqual([readRefused([1], 'notLeader')]);
-    handle(node, received(call('b', 1, { prev: at(1, 1) })));
-    expect(handle(node, readRequested(2))).toEqual([readRefused([2], 'notLeader', 'b')]);
-  });
-
   it('E4: above the limit, and when the leader steps down', () => {
     const node = leading({ ...quiet, limits: { waitingReads: 2 } }, 'b');
     const many = [1, 2, 3].map(readRequested);

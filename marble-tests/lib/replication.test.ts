@@ -1,21 +1,18 @@
 /** Log replication (§5.3) on a follower. */
 import { describe, expect, it } from 'vitest';
-import { InvariantError, raft } from '../../lib/index.js';
+import { InvariantError } from '../../lib/index.js';
 import { onAppendEntriesCall } from '../../lib/replication.js';
 import { State } from '../../lib/state.js';
-import { marbles } from '../marbles.js';
-import type { TestNode, TestInput, TestAction } from './alphabet.js';
+import type { TestNode } from './alphabet.js';
 import {
   abc,
   at,
   call,
   commandsAfter,
-  showing,
   dropped,
   entriesAfter,
   handle,
   only,
-  persist,
   persisted,
   received,
   reply,
@@ -35,68 +32,6 @@ function drawn(node: TestNode): number[] {
 }
 
 describe('a follower', () => {
-  it(
-    'appends "any new entries not already in the log" (Figure 2)',
-    marbles((m) => {
-      const inputs: Record<string, TestInput> = {
-        e: received(call('b', 1, { prev: at(1, 1), terms: [1, 1] })),
-        p: persisted(1),
-        h: received(call('b', 1, { round: 2, prev: at(1, 3) })),
-      };
-      const actions: Record<string, TestAction> = {
-        w: persist(1, { entries: entriesAfter(at(1, 1), [1, 1]) }),
-        y: send('b', reply('a', 1, { last: at(1, 3) })),
-        Y: send('b', reply('a', 1, { round: 2, last: at(1, 3) })),
-      };
-      const input$ = m.hot('-e--p--h-', inputs);
-      const expected = '    -w--y--Y-';
-      const output$ = input$.pipe(raft(restarted([1])), showing('persist', 'sendMessage'));
-      m.expect(output$).toBeObservable(expected, actions);
-    }),
-  );
-
-  it(
-    'refuses a call if its log lacks prevPosition, with a hint (Figure 2)',
-    marbles((m) => {
-      const inputs: Record<string, TestInput> = {
-        s: received(call('b', 3, { round: 4, prev: at(2, 9), terms: [3] })),
-        o: received(call('b', 3, { round: 5, prev: at(2, 3), terms: [3] })),
-      };
-      const actions: Record<string, TestAction> = {
-        // The hint is the last position that is not after prevPosition, in term and index.
-        n: send('b', reply('a', 3, { round: 4, refused: true, last: at(1, 4) })),
-        N: send('b', reply('a', 3, { round: 5, refused: true, last: at(1, 3) })),
-      };
-      const input$ = m.hot('-s-o-', inputs);
-      const expected = '    -n-N-';
-      const log = restarted([1, 1, 1, 1], { currentTerm: 3 });
-      m.expect(input$.pipe(raft(log), showing('persist', 'sendMessage'))).toBeObservable(
-        expected,
-        actions,
-      );
-    }),
-  );
-
-  it(
-    'deletes "the existing entry and all that follow it", in one write with the new ones (Figure 2)',
-    marbles((m) => {
-      const inputs: Record<string, TestInput> = {
-        e: received(call('b', 3, { prev: at(1, 2), terms: [1, 3] })),
-        p: persisted(1),
-      };
-      const actions: Record<string, TestAction> = {
-        w: persist(1, { entries: markerOfThree }),
-        y: send('b', reply('a', 3, { last: at(3, 4) })),
-      };
-      const input$ = m.hot('-e-p-', inputs);
-      const expected = '    -w-y-';
-      const log = restarted([1, 1, 1, 2, 2, 2], { currentTerm: 3 });
-      const output$ = input$.pipe(raft(log), showing('persist', 'sendMessage'));
-      m.expect(output$).toBeObservable(expected, actions);
-    }),
-  );
-  const markerOfThree = entriesAfter(at(1, 3), [3]);
-
   it('S2: keeps the entries before the first conflict (Figure 2)', () => {
     const node = started(restarted([1, 1, 2, 2, 3, 3], { currentTerm: 5 }));
     const [write] = only(
@@ -170,16 +105,6 @@ describe('a follower', () => {
     expect(sent(handle(node, ...calls))).toEqual([
       ['b', reply('a', 1, { round: 5, refused: true, last: at(1, 1) })],
     ]);
-  });
-
-  it('B23: ignores entries "already present in its log" (§5.5)', () => {
-    const node = started(restarted([1]));
-    const entries = received(call('b', 1, { prev: at(1, 1), terms: [1, 1] }));
-    settle(node, entries);
-    const again = handle(node, entries, entries);
-    expect(only(again, 'persist')).toEqual([]);
-    expect(sent(again)).toEqual([['b', reply('a', 1, { last: at(1, 3) })]]);
-    expect(drawn(node)).toEqual([1, 1, 1]);
   });
 });
 

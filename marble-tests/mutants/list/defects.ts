@@ -122,8 +122,8 @@ export const defects: readonly Mutant[] = [
       'export function onMinimumElapsed<C, S>(state: State<C, S>): void {\n  state.leaderAlive = false;',
     after: 'export function onMinimumElapsed<C, S>(_state: State<C, S>): void {',
     test: {
-      file: 'lib/election-timers.test.ts',
-      title: 'S13, D11: nodes vote only after the minimum election timeout (thesis §4.2.3)',
+      file: 'paper/7-joint-consensus.test.ts',
+      title: 'servers ignore vote requests for the minimum election timeout after a heartbeat (§6)',
     },
     because: 'slow',
   },
@@ -155,8 +155,8 @@ export const defects: readonly Mutant[] = [
     after:
       'if (call.term > state.currentTerm) {\n    becomeFollower(state, call.term, null);\n    state.timerDue = true;\n  }',
     test: {
-      file: 'lib/election-timers.test.ts',
-      title: 'S16: does not restart with a refused vote or a message of an older term (§5.2)',
+      file: 'paper/4-rules-for-servers.test.ts',
+      title: 'restart the election timer when they grant a vote, not when they refuse',
     },
     because: 'slow',
   },
