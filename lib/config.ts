@@ -153,6 +153,7 @@ export class ConfigError extends Error {
     super(`${field}: ${hint}`);
   }
 
+  // Stryker disable next-line StringLiteral: it can't change the name of a method.
   /** @internal */
   static 'rxraft.brand'(): string {
     return 'ConfigError';

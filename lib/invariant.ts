@@ -7,6 +7,7 @@ import { isInstance } from './brand.js';
 export class InvariantError extends Error {
   override readonly name = 'InvariantError';
 
+  // Stryker disable next-line StringLiteral: it can't change the name of a method.
   /** @internal */
   static 'rxraft.brand'(): string {
     return 'InvariantError';

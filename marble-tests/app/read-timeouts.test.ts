@@ -1,6 +1,6 @@
 /** The option `timeoutMs` and the reads of a server. See timeline.ts for the diagrams. */
 import type { Observable } from 'rxjs';
-import { catchError, from, NEVER, noop, of, Subject, switchMap, tap, timer } from 'rxjs';
+import { catchError, EMPTY, from, NEVER, noop, of, Subject, switchMap, tap, timer } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { preload } from '../../adapters/app/client/connect.js';
@@ -134,7 +134,7 @@ describe('the query of a task', () => {
     timeline(1000, ({ act, cut, see }) => {
       const ran$ = new Subject<unknown>();
       const report = task(z.string(), ({ run, attempt }) => {
-        if (attempt > 1) return;
+        if (attempt > 1) return EMPTY;
         // Like an async function, the task goes on when its attempt is aborted.
         timer(2000)
           .pipe(switchMap(() => outcomeOf(run('text'))))

@@ -87,7 +87,7 @@ function describe({ input }: Envelope): string {
 }
 
 function formatValue(value: unknown): string {
-  if (typeof value !== 'object') return `${value as string}`;
+  if (typeof value === 'string' || typeof value === 'number') return String(value);
   const part = value as LogPosition | LogEntries | Snapshot;
   if ('position' in part) return formatValue(part.position);
   if ('index' in part) return `${part.term}.${part.index}`;

@@ -36,7 +36,8 @@ export class MemberWithStartRules extends Member {
     if (event === 'e') {
       this.disk = new Disk();
       this.answers = new Map();
-      this.restart({});
+      this.lostPosition = origin;
+      this.restart();
       this.ask('question');
     } else if (input?.type === 'start') this.onStartMessage(input);
     else if (this.answers === null) super.handle(event);
@@ -90,9 +91,9 @@ export class MemberWithStartRules extends Member {
     this.restart();
   }
 
-  protected override restart(config = { lostPosition: this.lostPosition } as object): void {
+  protected override restart(): void {
     this.barrier = null;
-    super.restart(config);
+    super.restart({ lostPosition: this.lostPosition });
   }
 
   /** The leader commits an entry, then the demotion of the node, and then answers. */

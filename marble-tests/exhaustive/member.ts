@@ -59,7 +59,7 @@ export class Member {
   }
 
   protected handle(event: Event): void {
-    if (event === 'x') this.restart({});
+    if (event === 'x') this.restart();
     else if (event === 'j') this.isJoining = true;
     else {
       const input = this.inputOf(event);
@@ -127,7 +127,7 @@ export class Member {
     return new Node({ ...setup.config, ...first, ...recovered, id });
   }
 
-  protected restart(config: Config): void {
+  protected restart(config: Config = {}): void {
     this.disk.crash(0);
     this.node = this.start({ ...this.disk.recover(), ...config });
     this.state = '';

@@ -17,20 +17,20 @@ const timeLimitMs = 120_000;
 const textOf = (member: Member): string =>
   JSON.stringify(member, (name, value: unknown) => {
     if (name === 'outputs' || name === 'newest') return undefined;
-    if (value instanceof Map || value instanceof Set) return [...value];
+    if (value instanceof Map || value instanceof Set) return [...value] as unknown[];
     return name === 'chunks' ? String(value).replace(/,+$/, '') : value;
   });
 
 /** Takes each single step in each state. Returns each set of outputs with its shortest run. */
 function plainSearch(cluster: Cluster, bounds: Bounds): Map<string, number> {
-  const names = new Map<string, { number: number; id: string; events: Event[] }>();
+  const names = new Map<string, { number: number; id: string; events: Event[]; free: Event[] }>();
   const nodeOf = (member: Member, events: Event[]) =>
     cached(names, textOf(member), () => ({
       number: names.size,
       id: member.id,
       events,
       free: member.freeEvents,
-    })) as { number: number; id: string; events: Event[]; free: Event[] };
+    }));
   const steps = new Map<string, { next: ReturnType<typeof nodeOf>; texts: string[] }>();
   const nodes = [...cluster.nodes.values()].map(({ member, events }) => nodeOf(member, events));
   const first = [...cluster.facts, ...cluster.inFlight].map((each) => JSON.stringify(each));
@@ -56,7 +56,7 @@ function plainSearch(cluster: Cluster, bounds: Bounds): Map<string, number> {
         ...outputs.filter((each) => each.type === 'envelope' && each.to === node.id),
       ] as Event[];
       for (const event of events) {
-        const { next, texts } = cached(steps, node.number + JSON.stringify(event), () => {
+        const { next, texts } = cached(steps, JSON.stringify([node.number, event]), () => {
           const member = cluster.memberAfter(node.id, node.events);
           const sent = member.perform(event).map((each) => JSON.stringify(each));
           return { next: nodeOf(member, [...node.events, event]), texts: sent };

@@ -1,4 +1,4 @@
-/** `npm run test:exhaustive`: no run within the bounds breaks a rule. Prints a row for each search. */
+/** No run within the bounds breaks a rule. Prints the rows for the page on tests. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { shareOf, sized } from '../search.js';
