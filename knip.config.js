@@ -7,7 +7,7 @@ const sourceOf = (target) => target.replace('./dist/', '').replace(/\.js$/, '.ts
 
 export default {
   // Installed on the system: for docs/picture.mjs, and for tests of certificates.
-  ignoreBinaries: ['ffmpeg', 'openssl'],
+  ignoreBinaries: ['ffmpeg', 'go', 'openssl'],
   // Run as programs, by marble-tests/package, or loaded by docs/reference.mjs and by the manual.
   ignoreDependencies: ['@arethetypeswrong/cli', 'publint', 'typedoc-plugin-markdown', 'aws4fetch'],
   entry: [

@@ -53,7 +53,7 @@ export const parts = {
   },
   exhaustive: {
     about: 'every order of events in the core, within larger bounds',
-    jobs: shares(12).map(
+    jobs: shares(8).map(
       (share) => `RXRAFT_SHARE=${share} ${vitest(24, '--mode exhaustive scenarios.test')}`,
     ),
   },

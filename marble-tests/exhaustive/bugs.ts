@@ -35,6 +35,36 @@ export const bugs: readonly Bug[] = [
     rule: '(1) Election Safety',
   },
   {
+    name: 'a vote of an older term counts',
+    file: 'lib/election.ts',
+    before: 'if (reply.term < state.currentTerm) {',
+    after: 'if (reply.term < 0) {',
+    scenario: 'a first election',
+    rule: '(1) Election Safety',
+  },
+  {
+    ...defect('the longer log wins, whatever its last term'),
+    scenario: 'a snapshot during a write',
+    rule: '(3) Leader Completeness',
+  },
+  {
+    name: 'a follower commits entries that the call has not compared',
+    file: 'lib/replication.ts',
+    before: 'Math.min(call.commitIndex, established)',
+    after: 'Math.min(call.commitIndex, state.log.lastIndex)',
+    scenario: 'a divergent log',
+    rule: '(4) State Machine Safety',
+  },
+  {
+    name: 'an election under joint consensus asks only the new voters',
+    file: 'lib/quorum.ts',
+    before: 'quorumValue(config, (id)',
+    after:
+      'quorumValue(config.newVoters[0] ? { ...config, voters: config.newVoters } : config, (id)',
+    scenario: 'a change of all voters',
+    rule: '(1) Election Safety',
+  },
+  {
     name: 'an entry of an older term is committed by counting',
     file: 'lib/commitment.ts',
     before: ' || index < state.termStart) return;',

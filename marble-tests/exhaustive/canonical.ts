@@ -1,7 +1,10 @@
 /**
  * The canonical form of a member: a hash of all its fields, private ones too. A new field of `Node`
  * therefore counts without a change here. The order within a Map or Set does not count, because it
- * only decides the order in which one turn sends its messages.
+ * only decides the order in which one turn sends its messages. Nor does the identity of equal
+ * configurations, which only saves work.
+ *
+ * The exceptions below trust `lib/`: if it read such a field too early, a run could be lost.
  */
 import { createHash } from 'node:crypto';
 

@@ -1,7 +1,7 @@
 /**
  * A member that can lose its disk, and then follows the start rules 1 and 2. The real `decide`
  * takes the decisions. The questions of `disk-check.ts` and the barrier of `rejoin.ts` run on
- * promises, so this file imitates them, without incarnations.
+ * promises, so this file imitates them, without incarnations, and with one barrier per node.
  */
 import type { Peer, StartState } from '../../adapters/replica/start/rules.js';
 import { decide } from '../../adapters/replica/start/rules.js';

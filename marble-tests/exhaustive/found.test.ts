@@ -25,3 +25,23 @@ it(
     m.expect(violationIn('a transfer with a pending read', nodes, messages)).toBeObservable('');
   }),
 );
+
+// The disk has another entry at the index of the snapshot, so it must discard the entries after it.
+it(
+  'an entry and the snapshot that covers it arrive in one turn, and replace a longer log',
+  marbles((m) => {
+    const messages = {
+      A: 'appendEntriesCall from b term 2 round 3 commitIndex 3 entries after 2.3 to 2.4',
+      B: 'appendEntriesReply from a term 2 round 3 generation 0 refused lastPosition 1.3',
+      C: 'appendEntriesCall from b term 2 round 1 commitIndex 2 entries after 1.2 to 2.3',
+      D: 'snapshotReceived from b term 2 snapshot 2.3',
+      E: 'appendEntriesCall from b term 2 round 2 commitIndex 3 entries after 2.3 to 2.3',
+    };
+    const nodes = {
+      a: m.hot('-wwAw-jCDw-xA'),
+      b: m.hot('p----B-------'),
+      c: m.hot('----------E--'),
+    };
+    m.expect(violationIn('a snapshot during a write', nodes, messages)).toBeObservable('');
+  }),
+);

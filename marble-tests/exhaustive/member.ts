@@ -181,6 +181,7 @@ export class Member {
         }
         return;
       case 'readReady':
+        outputs.push({ type: 'answered', id });
         if (action.reads.some((after) => after > Math.min(action.index, this.node.appliedIndex))) {
           this.fail(`(linearizable) ${id} answers a read with a stale state`);
         }

@@ -14,6 +14,8 @@ export type Fact =
   | { type: 'committed'; position: LogPosition; term: number }
   /** A state machine has this state, which lists all entries up to the index. */
   | { type: 'applied'; index: number; state: string }
+  /** A node has answered a read. It only shows that a scenario gets that far. */
+  | { type: 'answered'; id: NodeId }
   /** A violation that one node shows alone. */
   | { type: 'broken'; rule: string };
 

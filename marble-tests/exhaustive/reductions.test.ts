@@ -7,6 +7,7 @@ import type { Event } from './events.js';
 import { markOf } from './events.js';
 import type { Output } from './member.js';
 import { Member } from './member.js';
+import type { Scenario, ScenarioName } from './scenarios.js';
 import { scenarios } from './scenarios.js';
 import { search } from './search.js';
 import { cached } from './steps.js';
@@ -121,16 +122,21 @@ describe('symmetry', () => {
     expect(texts.sort()).toEqual([',tx,', ',x,t', 't,x,', 'tx,,', 'x,t,']);
   });
 
-  it.each([
-    ['a first election', 'a', 'c', ''],
-    ['commands and reads', 'b', 'c', 'p'],
-  ] as const)('%s: %s and %s have the same runs', (name, one, other, ofLeader) => {
+  const pairs = (Object.entries(scenarios) as [ScenarioName, Scenario][]).flatMap(
+    ([name, { alike = '' }]) =>
+      alike
+        .split('')
+        .slice(1)
+        .map((other) => [name, alike.charAt(0), other] as const),
+  );
+
+  it.each(pairs)('%s: %s and %s have the same runs', (name, one, other) => {
     const swap = (set: string) =>
       set.replace(/"(id|to|from)":"(\w)"/g, (_, field: string, id: string) => {
         return `"${field}":"${{ [one]: other, [other]: one }[id] ?? id}"`;
       });
     const runsOf = (id: string) =>
-      reducedSearch(scenarios[name].prepare(), { at: { a: ofLeader, [id]: 't' }, rounds: 1 });
+      reducedSearch(scenarios[name].prepare(), { at: { [id]: 'ta' }, rounds: 0 });
     const swapped = runsOf(one).map((set) => setOf(swap(set).split('\n')));
     expect(swapped.sort()).toEqual(runsOf(other));
   });

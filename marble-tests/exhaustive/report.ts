@@ -15,7 +15,9 @@ export function verify(
   if (first.outcome === 'complete') return first;
   if (first.outcome === 'incomplete') {
     const { limit, states } = first;
-    throw new Error(`incomplete: the search reached its limit of ${limit} after ${states} states`);
+    const text = `incomplete: the search reached its limit of ${limit} after ${states} states`;
+    if (!('run' in first)) throw new Error(text);
+    throw new Error(`${text}, in this run:\n\n${formatTest(name, 'endless steps', first.run)}`);
   }
   const second = search(prepare(), { ...options, alike, isShortest: true });
   const { rule, run } = second.outcome === 'violation' ? second : first;

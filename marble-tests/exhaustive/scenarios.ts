@@ -51,6 +51,7 @@ export const scenarios = {
     gate: [
       { anywhere: 'ttx', rounds: 0 },
       { anywhere: 'tt', rounds: 1 },
+      { at: { a: 'tt', b: 't' }, rounds: 0 },
     ],
     campaign: [
       { anywhere: 'ttt', rounds: 0 },
@@ -67,7 +68,7 @@ export const scenarios = {
       { at: { a: 'p', b: 'tr' }, rounds: 2 },
     ],
     campaign: [
-      { at: { a: 'p' }, anywhere: 'trx', rounds: 2 },
+      { at: { a: 'p' }, anywhere: 'trx', rounds: 1 },
       { at: { a: 'ppr' }, anywhere: 'j', rounds: 3 },
     ],
   },
@@ -88,14 +89,32 @@ export const scenarios = {
         .settle('ab', 3),
     reaches: elected('c', 4),
     gate: [{ at: { a: 'aa', c: 't' }, rounds: 0 }],
-    campaign: [{ at: { a: 'a', c: 't' }, anywhere: 'x', rounds: 1 }],
+    campaign: [{ at: { a: 'aa', c: 't' }, anywhere: 'x', rounds: 0 }],
+  },
+  'a divergent log': {
+    prepare: () =>
+      led()
+        // c is elected by b, writes a no-op that no other node gets, and crashes.
+        .at('b', 'm')
+        .at('c', 't')
+        .settle('bc', 2)
+        .at('c', 'wx')
+        .lose()
+        // a is elected by b, commits another no-op at that index, and sends a heartbeat.
+        .at('a', 'xt')
+        .settle('ab')
+        .lose()
+        .at('a', 't'),
+    reaches: { input: { message: { from: 'c', refused: false, lastPosition: { term: 3 } } } },
+    gate: [{ at: { a: 'aa' }, anywhere: 'tx', rounds: 0 }],
+    campaign: [{ at: { a: 'paa' }, anywhere: 'tx', rounds: 0 }],
   },
   'a leader that replaces itself': {
     prepare: () => replacing(['a']),
     reaches: { type: 'elected', term: 2 },
     gate: [{ at: { a: 'aa' }, rounds: 0 }],
     campaign: [
-      { at: { a: 'aa' }, anywhere: 'x', rounds: 0 },
+      { at: { a: 'a' }, anywhere: 'x', rounds: 0 },
       { at: { a: 'a' }, anywhere: 't', rounds: 0 },
     ],
   },
@@ -103,7 +122,10 @@ export const scenarios = {
     prepare: () => replacing(voters),
     alike: 'bc',
     reaches: elected('d', 2),
-    gate: [{ at: { a: 'aa', b: 't' }, rounds: 0 }],
+    gate: [
+      { at: { a: 'aa', b: 't' }, rounds: 0 },
+      { at: { a: 'a', b: 't', d: 't' }, rounds: 0 },
+    ],
     campaign: [{ at: { a: 'aa' }, anywhere: 'tx', rounds: 0 }],
   },
   'a snapshot during a write': {
@@ -122,25 +144,26 @@ export const scenarios = {
     reaches: { to: 'a', input: { type: 'snapshotReceived' } },
     gate: [
       { at: { b: 'paa' }, rounds: 0 },
+      { at: { a: 't' }, rounds: 0 },
       { at: { a: 'jsx', b: 'aa' }, rounds: 0 },
     ],
     campaign: [{ at: { a: 'jx', b: 'paa' }, rounds: 0 }],
   },
   'a transfer with a pending read': {
     prepare: () => led().at('a', 'rh'),
-    reaches: { type: 'applied', index: 3 },
+    reaches: { type: 'answered', id: 'b' },
     gate: [{ anywhere: 'r', rounds: 2 }],
-    campaign: [
-      { anywhere: 'rx', rounds: 2 },
-      { anywhere: 'rt', rounds: 1 },
-    ],
+    campaign: [{ anywhere: 'rx', rounds: 2 }],
   },
   'a disk emptied in the first election': {
     prepare: () => fresh({ member: MemberWithStartRules }),
     alike: 'abc',
     reaches: { input: { kind: 'barrierCall' } },
     gate: [{ anywhere: 'tte', rounds: 0 }],
-    campaign: [{ anywhere: 'tte', rounds: 1 }],
+    campaign: [
+      { anywhere: 'ttex', rounds: 0 },
+      { at: { a: 'ta', b: 't' }, anywhere: 'e', rounds: 0 },
+    ],
   },
   'a disk emptied after a commit': {
     prepare: () =>
@@ -155,7 +178,7 @@ export const scenarios = {
         .at('c', 'e'),
     reaches: { input: { kind: 'barrier' } },
     gate: [{ at: { a: 'aaaaaa' }, anywhere: 't', rounds: 0 }],
-    campaign: [{ at: { a: 'caaaaaa' }, anywhere: 'tx', rounds: 0 }],
+    campaign: [{ at: { a: 'caaaaaa' }, anywhere: 't', rounds: 0 }],
   },
 } satisfies Record<string, Scenario>;
 

@@ -49,7 +49,8 @@ export type Result = { readonly states: number } &
   /** `outputs` has the messages and facts of all runs. */
   (
     | { readonly outcome: 'complete'; readonly outputs: readonly Output[] }
-    | { readonly outcome: 'incomplete'; readonly limit: 'time' | 'memory' | 'silent steps' }
+    | { readonly outcome: 'incomplete'; readonly limit: 'time' | 'memory' }
+    | { readonly outcome: 'incomplete'; readonly limit: 'silent steps'; readonly run: Run }
     | { readonly outcome: 'violation'; readonly rule: string; readonly run: Run }
   );
 
@@ -87,7 +88,7 @@ class Search {
   private readonly reads = new Map<number, Read>();
 
   private readonly steps: Steps;
-  private hasEndlessSteps = false;
+  private endless: Trail | null = null;
 
   constructor(
     cluster: Cluster,
@@ -116,7 +117,9 @@ class Search {
         this.explore(state, items);
       }
     }
-    if (this.hasEndlessSteps) return { outcome: 'incomplete', limit: 'silent steps', states };
+    if (this.endless !== null) {
+      return { outcome: 'incomplete', limit: 'silent steps', run: runOf(this.endless), states };
+    }
     const outputs = [...this.steps.items.values()].map(({ output }) => output);
     return { outcome: 'complete', outputs, states };
   }
@@ -140,7 +143,7 @@ class Search {
       const silent = new Map([[first, state.trail]]);
       for (const [local, before] of silent) {
         if (lengthOf(before) - lengthOf(state.trail) > maxSilentSteps) {
-          this.hasEndlessSteps = true;
+          this.endless ??= before;
           break;
         }
         for (const event of local.events.concat(inbox, local.left.includes('r') ? [read] : [])) {

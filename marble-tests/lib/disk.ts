@@ -59,7 +59,9 @@ export class Disk<C, S> {
   private beginWith(snapshot: Snapshot<S>): void {
     const { index } = snapshot.position;
     if (index < this.base.index) throw new Error('a snapshot older than the one on disk');
-    this.log = this.log.filter((each) => each.position.index > index);
+    // A snapshot replaces the whole log if its position is not in it (§7).
+    const isPrefix = this.has(snapshot.position);
+    this.log = isPrefix ? this.log.filter((each) => each.position.index > index) : [];
     this.snapshot = snapshot;
   }
 

@@ -3,10 +3,15 @@
  * order, so all of them compute the same state. This folder follows "In Search of an Understandable
  * Consensus Algorithm (Extended Version)" by Ongaro and Ousterhout. Read the files in their order.
  *
+ * The rules in these files guarantee the five properties of Figure 3, which `../exhaustive` checks:
+ * a term has at most one leader; a leader only appends to its log; two logs with an entry of the
+ * same index and term are equal up to it; each later leader has each committed entry; and no two
+ * servers apply different entries at one index.
+ *
  * A server is the operator `raft(config)`. Its inputs are messages, timeouts and answers of the
- * disk. Its outputs are actions, such as "send this" or "write this". In each diagram, the upper
+ * disk. Its outputs are actions, such as "send this" or "write this". In most diagrams, the upper
  * line has the inputs of server a, and the lower line has the actions that `showing` selects.
- * The other servers are b and c.
+ * The other servers are b and c. With `connect`, each line shows the stream that it names.
  *
  * Time is divided into numbered terms, each with at most one leader. A log is written as the terms
  * of its entries: `restarted([1, 1, 2])` is a server with three entries, and `at(2, 3)` is the
@@ -14,6 +19,8 @@
  * `vote` are RequestVote. Each takes the sender and its term first. A leader numbers its calls, and
  * a reply repeats this `round`. In a diagram, a group such as `(ab)` happens in its first frame.
  * `withDisk` completes each write at once, for diagrams that are not about the disk.
+ * `pristine()` is a new server, and `persist(1, …)` is its first write.
+ * `adapters/testing/alphabet.ts` defines all of these short names.
  *
  * This file shows the box "State" of Figure 2: what a server must write to disk before it answers,
  * and what it may lose in a crash.
@@ -148,6 +155,7 @@ describe('volatile state on all servers', () => {
 // For each follower, nextIndex is the next entry to send, and matchIndex the last one that it is
 // known to have. `elected` starts a as the leader of term 2, with an entry of that term at the end
 // of its log. 4-rules-for-servers shows the election.
+// These diagrams use elections and replication, so you may want to read them after file 4.
 describe('volatile state on leaders', () => {
   const five = restarted([1], { entries: logIn(['a', 'b', 'c', 'd', 'e'], [1]) });
 

@@ -137,9 +137,11 @@ describe('followers', () => {
       const inputs = {
         n: received(voteCall('b', 2, at(0, 0))),
         y: received(voteCall('c', 2, at(1, 1))),
+        // A request of an older term is refused, too.
+        o: received(voteCall('b', 1, at(0, 1))),
       };
-      const input$ = m.hot('--n-y-', inputs);
-      const expected = '    s---s-';
+      const input$ = m.hot('--n-y-o-', inputs);
+      const expected = '    s---s---';
       const output$ = input$.pipe(raft(one), showing('setElectionTimeout'));
       m.expect(output$).toBeObservable(expected, { s: timer('follower') });
     }),
@@ -228,6 +230,9 @@ describe('candidates', () => {
       const expected = '    f-C-n-(Fy)';
       const output$ = input$.pipe(withDisk(raft(one)), showing('roleChanged', 'sendMessage'));
       m.expect(output$).toBeObservable(expected, actions);
+      // Only the call of the new leader restarts the timer.
+      const timer$ = input$.pipe(withDisk(raft(one)), showing('setElectionTimeout'));
+      m.expect(timer$).toBeObservable('ffc---f', { f: timer('follower'), c: timer('candidate') });
     }),
   );
 
