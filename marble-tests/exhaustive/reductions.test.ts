@@ -105,7 +105,7 @@ function reducedSearch(cluster: Cluster, bounds: Bounds): string[] {
 it.each([
   ['a first election', { at: { a: 't', c: 'x' }, rounds: 0 }],
   ['a first election', { at: { a: 't' }, rounds: 1 }],
-  ['commands and reads', { at: { a: 'p', b: 'x' }, rounds: 1 }],
+  ['commands and reads', { at: { a: 'pr', b: 'x' }, rounds: 1 }],
   ['commands and reads', { at: { a: 'pr' }, rounds: 2 }],
   ['a snapshot during a write', { at: { a: 'j', b: 'a' }, rounds: 0 }],
 ] as const)('%s, %j: both searches reach the same largest sets', (name, bounds) => {
