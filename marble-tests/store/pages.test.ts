@@ -1,8 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import type { PageFile } from '../../adapters/storage/page-file.js';
 import type { Link } from '../../adapters/store/disk/block.js';
 import { Block, blockBytes, linkItem } from '../../adapters/store/disk/block.js';
-import { pageLimits, Pages } from '../../adapters/store/disk/pages.js';
+import { headId, pageLimits, Pages } from '../../adapters/store/disk/pages.js';
 import { MemoryFile } from './memory-file.js';
 import { withSmallCache } from './records-in-file.js';
 
@@ -19,6 +20,18 @@ it('a link has its id, checksum and amount in 6, 4 and 6 bytes, big-endian', () 
       expect(Block.of(1, true, [item]).link(0)).toEqual({ id, checksum, amount });
     }),
   );
+});
+
+it('G18: a commit writes the head and its pages in one atomic write', async () => {
+  const writes: number[][] = [];
+  const file: PageFile = {
+    ...new MemoryFile().connect(),
+    write: async ({ pages }) => void writes.push([...pages.keys()]),
+  };
+  const pages = new Pages(file, () => expect.unreachable());
+  const { id } = pages.seal({ id: pages.create(false, []).id, checksum: 0, amount: 0 });
+  await pages.commit(async () => Uint8Array.of(1));
+  expect(writes).toEqual([[id, headId]]);
 });
 
 describe('the cache of pages', () => {

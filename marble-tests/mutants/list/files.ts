@@ -25,7 +25,11 @@ export const files: readonly Mutant[] = [
     before: 'pages.set(headId, await head());',
     after:
       'await this.file.write({ pages: new Map([[0, await head()]]), retired: [], freed: [] });',
-    scenario: { store: 'faults of the only file' },
+    test: {
+      file: 'store/pages.test.ts',
+      title: 'G18: a commit writes the head and its pages in one atomic write',
+    },
+    because: 'rare',
   },
   {
     name: 'the sessions are not saved with the records',
