@@ -1,20 +1,12 @@
 /** Planted bugs that the search must find within the bounds of the gate. */
-import { defects } from '../mutants/list/defects.js';
 import type { Mutant } from '../mutants/mutant.js';
+import { existing } from '../mutants/mutants.js';
 import type { ScenarioName } from './scenarios.js';
 
-type Change = Pick<Mutant, 'name' | 'file' | 'before' | 'after'>;
-
-export interface Bug extends Change {
+export interface Bug extends Pick<Mutant, 'name' | 'file' | 'before' | 'after'> {
   readonly scenario: ScenarioName;
   /** The beginning of the rule that it breaks. */
   readonly rule: string;
-}
-
-function defect(name: string): Change {
-  const found = defects.find((each) => each.name === name);
-  if (found === undefined) throw new Error(`mutants/list/defects.ts has no bug "${name}"`);
-  return found;
 }
 
 export const bugs: readonly Bug[] = [
@@ -43,7 +35,7 @@ export const bugs: readonly Bug[] = [
     rule: '(1) Election Safety',
   },
   {
-    ...defect('the longer log wins, whatever its last term'),
+    ...existing('the longer log wins, whatever its last term'),
     scenario: 'a snapshot during a write',
     rule: '(3) Leader Completeness',
   },
@@ -97,12 +89,12 @@ export const bugs: readonly Bug[] = [
     rule: '(3) Leader Completeness',
   },
   {
-    ...defect('the leader counts its own entries before they are durable'),
+    ...existing('the leader counts its own entries before they are durable'),
     scenario: 'commands and reads',
     rule: '(3) Leader Completeness',
   },
   {
-    ...defect('a read before the leader has committed an entry of its term'),
+    ...existing('a read before the leader has committed an entry of its term'),
     scenario: 'commands and reads',
     rule: '(linearizable)',
   },
@@ -131,7 +123,7 @@ export const bugs: readonly Bug[] = [
     rule: '(3) Leader Completeness',
   },
   {
-    ...defect('the common prefix is assumed, not searched'),
+    ...existing('the common prefix is assumed, not searched'),
     scenario: 'a snapshot during a write',
     rule: '(4) State Machine Safety',
   },

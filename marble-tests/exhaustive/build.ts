@@ -1,7 +1,4 @@
-/**
- * Loads the search as one bundle, with or without a planted bug. Vitest turns each import into a
- * getter, which makes the nodes much slower.
- */
+/** Loads a copy of the search and of `lib/`, with or without a planted bug. */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { compileFunction } from 'node:vm';

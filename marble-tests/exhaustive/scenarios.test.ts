@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { shareOf, sized } from '../search.js';
 import { formatBounds } from './bounds.js';
-import { buildWith } from './build.js';
+import { verify } from './report.js';
 import type { Scenario, ScenarioName } from './scenarios.js';
 import { scenarios } from './scenarios.js';
 
@@ -11,8 +11,6 @@ const rowsOf = (size: 'gate' | 'campaign') =>
   (Object.entries(scenarios) as [ScenarioName, Scenario][]).flatMap(([name, scenario]) =>
     scenario[size].map((bounds) => [name, formatBounds(bounds), bounds] as const),
   );
-
-const { verify } = await buildWith();
 
 const timeLimitMs = sized({ gate: 120_000, campaign: 1_200_000 });
 

@@ -45,14 +45,13 @@ export interface SearchOptions {
 
 export type Run = readonly { readonly id: NodeId; readonly event: Event }[];
 
-export type Result = { readonly states: number } &
-  /** `outputs` has the messages and facts of all runs. */
-  (
-    | { readonly outcome: 'complete'; readonly outputs: readonly Output[] }
-    | { readonly outcome: 'incomplete'; readonly limit: 'time' | 'memory' }
-    | { readonly outcome: 'incomplete'; readonly limit: 'silent steps'; readonly run: Run }
-    | { readonly outcome: 'violation'; readonly rule: string; readonly run: Run }
-  );
+/** `outputs` has the messages and facts of all runs. */
+export type Result = { readonly states: number } & (
+  | { readonly outcome: 'complete'; readonly outputs: readonly Output[] }
+  | { readonly outcome: 'incomplete'; readonly limit: 'time' | 'memory' }
+  | { readonly outcome: 'incomplete'; readonly limit: 'silent steps'; readonly run: Run }
+  | { readonly outcome: 'violation'; readonly rule: string; readonly run: Run }
+);
 
 /** A run, from its last event backwards. */
 interface Trail {
@@ -67,7 +66,7 @@ interface State {
   /** The set of messages and facts. */
   readonly bits: bigint;
   readonly parent: State | null;
-  /** What the parent lacks. */
+  /** The outputs of the last step. */
   readonly added: readonly Item[];
   readonly trail: Trail | null;
   isCovered: boolean;

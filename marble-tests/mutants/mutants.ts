@@ -23,3 +23,10 @@ export const mutants: readonly Mutant[] = [
   ...triggers,
   ...holds,
 ];
+
+/** The change of a planted bug in `list/`, for another test that must find it. */
+export function existing(name: string): Pick<Mutant, 'name' | 'file' | 'before' | 'after'> {
+  const mutant = mutants.find((each) => each.name === name);
+  if (mutant === undefined) throw new Error(`no planted bug is named "${name}"`);
+  return mutant;
+}

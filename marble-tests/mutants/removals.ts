@@ -3,20 +3,13 @@
  * `removals.test.ts` checks that the diagram then fails.
  */
 import type { Mutant, NamedTest } from './mutant.js';
-import { mutants } from './mutants.js';
+import { existing } from './mutants.js';
 
 type Change = Pick<Mutant, 'file' | 'before' | 'after'>;
 
 export interface Removal extends Change {
   readonly name: string;
   readonly test: NamedTest;
-}
-
-/** The change of a planted bug in `list/`. */
-function existing(name: string): Change {
-  const mutant = mutants.find((each) => each.name === name);
-  if (mutant === undefined) throw new Error(`no planted bug is named "${name}"`);
-  return mutant;
 }
 
 const repliesDoNotWait: Change = {
