@@ -15,6 +15,7 @@ import { crowdPart } from './crowd/part.js';
 import { floodPart } from './flood/part.js';
 import { growthPart } from './growth/part.js';
 import { importPart } from './import/part.js';
+import { librariesPart } from './libraries/part.js';
 import { describeMachine, machineInfo, watchStealTime } from './machine.js';
 import { largePart } from './on-disk/large-part.js';
 import { loadPart } from './on-disk/load-part.js';
@@ -47,7 +48,7 @@ interface Options {
 }
 
 export const parts: readonly Part[] = [
-  ...[corePart, operatorPart, clusterPart, readsPart, valuesPart, nodesPart],
+  ...[corePart, operatorPart, librariesPart, clusterPart, readsPart, valuesPart, nodesPart],
   ...[dispatchPart, selectPart, recordPart, growthPart, startPart, launchPart],
   ...[
     storePart,
@@ -88,7 +89,7 @@ export function command(): Command {
     .argument('[parts...]', 'the parts to measure; default: all')
     .option('--quick', 'few and short rounds', false)
     .option('--json', 'print the results as JSON', false)
-    .option('--peers', 'also measure noraft, etcd and Postgres, if installed', false)
+    .option('--peers', 'also measure hashicorp/raft, noraft, etcd and Postgres', false)
     .addOption(new Option('--rounds <number>', 'the number of measured rounds').argParser(roundsOf))
     .option(
       '--states <states...>',

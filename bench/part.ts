@@ -4,7 +4,7 @@ import type { Row } from './row.js';
 
 export interface Context {
   readonly effort: Effort;
-  /** Whether to measure noraft, etcd and Postgres, too. */
+  /** Whether to measure hashicorp/raft, noraft, etcd and Postgres, too. */
   readonly peers: boolean;
   /** The states of the parts `size`, `snapshots`, `restart`, `load` and `large`: `KEYSxBYTES`. */
   readonly states?: readonly string[] | undefined;

@@ -1,0 +1,71 @@
+/** Two ways to put the operator into `loop`, each with its log on disk. */
+import { createServer } from 'node:http';
+import type { Observable } from 'rxjs';
+import { filter, firstValueFrom, ReplaySubject } from 'rxjs';
+import { webSocket } from 'rxjs/webSocket';
+import { WebSocket } from 'ws';
+import { clock, turnScheduler } from '../../adapters/clock/index.js';
+import { valueCodec } from '../../adapters/codec/index.js';
+import { channelNetwork, subjectChannel } from '../../adapters/network/channel/channel-network.js';
+import {
+  acceptPeers,
+  websocketNetwork,
+} from '../../adapters/network/websocket/websocket-network.js';
+import type { StateMachine } from '../../adapters/state-machine/state-machine.js';
+import { stateMachine } from '../../adapters/state-machine/state-machine.js';
+import { diskStore } from '../../adapters/storage/disk/disk-store.js';
+import type { Action, RaftConfig, Role } from '../../lib/index.js';
+import { loop, raft, selectRole } from '../../lib/index.js';
+import type { CountingNode, NodeOptions } from './callers.js';
+import { ids } from './callers.js';
+
+const common = {
+  cluster: 'libraries',
+  commands: valueCodec<readonly string[]>(),
+  snapshots: valueCodec<number>(),
+};
+
+const counting = {
+  reducer: (bytes: number, command: string) => ({ state: bytes + command.length, result: bytes }),
+  initialState: 0,
+};
+
+/** Direct connections. `turnScheduler` makes one entry of the commands of a turn. */
+export async function direct({ id, folder, addresses }: NodeOptions): Promise<CountingNode> {
+  const peers = (peer: string): string | undefined => addresses[ids.indexOf(peer)];
+  const server = createServer().listen(Number(peers(id)?.split(':')[1]), '127.0.0.1');
+  const network = websocketNetwork({ ...common, id, peers, sockets: acceptPeers(server) });
+  const { recovered, storage } = await diskStore({ ...common, folder, node: id });
+  const machine = stateMachine({ ...counting, scheduler: turnScheduler });
+  const core = raft({ ...configOf(id), ...recovered }, turnScheduler);
+  const adapters = { clock: clock(), storage, network, stateMachine: machine.adapter };
+  return started(id, loop(core, adapters), machine);
+}
+
+/** As in the tutorial: a `webSocket` of RxJS to the relay, and an entry for each command. */
+export async function tutorial({ id, folder, addresses }: NodeOptions): Promise<CountingNode> {
+  const url = `ws://${addresses[ids.length]}/${common.cluster}`;
+  const socket$ = webSocket<string>({ url, WebSocketCtor: WebSocket as never });
+  const network = channelNetwork({ ...common, id, channels: subjectChannel(socket$) });
+  const { recovered, storage } = await diskStore({ ...common, folder, node: id });
+  const machine = stateMachine(counting);
+  const core = raft({ ...configOf(id), ...recovered });
+  const adapters = { clock: clock(), storage, network, stateMachine: machine.adapter };
+  return started(id, loop(core, adapters), machine);
+}
+
+function configOf(id: string): Pick<RaftConfig, 'id' | 'initialVoters' | 'priority'> {
+  return { id, initialVoters: ids, priority: id === 'a' ? 1 : 'never' };
+}
+
+async function started(
+  id: string,
+  action$: Observable<Action>,
+  machine: StateMachine<number, string, number>,
+): Promise<CountingNode> {
+  const role$ = new ReplaySubject<Role>(1);
+  // An error of the node has no handler, so it ends the process.
+  action$.pipe(selectRole()).subscribe((role) => role$.next(role));
+  await firstValueFrom(role$.pipe(filter((role) => id !== 'a' || role === 'leader')));
+  return { dispatch: machine.dispatch, appliedBytes: () => machine.state };
+}
