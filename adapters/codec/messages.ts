@@ -13,7 +13,7 @@ import type { LogEntries } from '../../lib/entries.js';
 import { lastIndex, termAt, truncate } from '../../lib/entries.js';
 import type { Message } from '../../lib/message.js';
 import type { LogIndex, NodeId, Term } from '../../lib/position.js';
-import { fieldsOf, fieldsOfEntries, naturalOf, positionOf, unpackEntries } from './entries.js';
+import { fieldsOf, fieldsToSend, naturalOf, positionOf, unpackReceived } from './entries.js';
 import { DecodeError, pack, packTemporary, unpackList } from './message-pack.js';
 import type { Codec } from './values.js';
 
@@ -59,7 +59,7 @@ export function messageCodec<C>(
       const header = pack(headerOf(message));
       const entries =
         message.type === 'appendEntriesCall'
-          ? packTemporary(fieldsOfEntries(message.entries, commands))
+          ? packTemporary(fieldsToSend(message.entries, commands))
           : noEntries;
       const bytes = allocate(2 + header.length + entries.length);
       bytes[0] = header.length >>> 8;
@@ -141,7 +141,7 @@ function messageOf<C>(
     }
     case kindOf.appendEntriesCall: {
       const [round, commitIndex] = fieldsOf(own, 2).map(naturalOf) as [number, number];
-      const entries = unpackEntries(rest, commands);
+      const entries = unpackReceived(rest, commands);
       return { type: 'appendEntriesCall', from, term, round, commitIndex, entries };
     }
     case kindOf.appendEntriesReply: {

@@ -9,7 +9,7 @@ import { inFolder } from '../cluster/part.js';
 import type { Context, Part } from '../part.js';
 import { hashicorpSetups } from '../peers/hashicorp.js';
 import { alternate } from '../rounds.js';
-import type { Row } from '../row.js';
+import type { Aim, Baseline, Row } from '../row.js';
 import { rowOf } from '../row.js';
 import { median } from '../statistics.js';
 import type { Round, Setup } from './cluster.js';
@@ -39,6 +39,7 @@ export const librariesPart: Part = {
       const setups = [
         ownSetup('loop', 'direct'),
         ...hashicorpSetups(folder, context),
+        ownSetup('loop without announceCommits', 'unannounced'),
         ownSetup('tutorial, through the relay', 'tutorial'),
         ownSetup('floor, without Raft', 'floor'),
       ];
@@ -60,7 +61,11 @@ export const librariesPart: Part = {
     }),
 };
 
-/** Compares the first contender with each of the others. */
+interface Result extends Setup, Baseline {
+  readonly p99Ms: number;
+}
+
+/** Compares our setups with the best one of hashicorp/raft, and the first also with its others. */
 async function measure(
   clusters: readonly Cluster[],
   { inFlight, least }: (typeof cases)[number],
@@ -77,17 +82,21 @@ async function measure(
     { rounds, warmUp: 2 },
     (round) => progress(`${title}, round ${round} of ${rounds}`),
   );
-  const [own, ...others] = clusters.map(({ setup }, at) => ({
+  const results = clusters.map(({ setup }, at) => ({
     ...setup,
     values: rates[at] ?? [],
     p99Ms: median((measured[at] ?? []).slice(-rounds).map((round) => round.p99Ms)),
   }));
-  const rivals = others.filter(({ isRival }) => isRival);
-  const best = rivals.sort((a, b) => median(b.values) - median(a.values))[0];
-  return others.map((other) => {
-    const more = { p99Ms: own?.p99Ms ?? NaN, baselineP99Ms: other.p99Ms };
-    const aim = other === best && { aim: { of: 'ratio' as const, least } };
-    const heading = { part: 'libraries', case: title, unit: 'perSecond' as const, more, ...aim };
-    return rowOf(heading, own?.values ?? [], other);
+  const [best, ...slower] = results
+    .filter(({ isRival }) => isRival)
+    .sort((a, b) => median(b.values) - median(a.values));
+  const row = (own: Result, rival?: Result, aim?: Aim): Row => {
+    const more = { p99Ms: own.p99Ms, ...(rival && { baselineP99Ms: rival.p99Ms }) };
+    const heading = { part: 'libraries', case: `${title}, ${own.name}`, more };
+    return rowOf({ ...heading, unit: 'perSecond', ...(aim && { aim }) }, own.values, rival);
+  };
+  return results.flatMap((each, at) => {
+    if (at > 0) return each.isRival ? [] : [row(each, best)];
+    return [row(each, best, { of: 'ratio', least }), ...slower.map((rival) => row(each, rival))];
   });
 }

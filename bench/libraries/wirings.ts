@@ -1,4 +1,4 @@
-/** Two ways to put the operator into `loop`, each with its log on disk. */
+/** Ways to put the operator into `loop`, each with its log on disk. */
 import { createServer } from 'node:http';
 import type { Observable } from 'rxjs';
 import { filter, firstValueFrom, ReplaySubject } from 'rxjs';
@@ -31,15 +31,23 @@ const counting = {
 };
 
 /** Direct connections. `turnScheduler` makes one entry of the commands of a turn. */
-export async function direct({ id, folder, addresses }: NodeOptions): Promise<CountingNode> {
+export async function direct(
+  { id, folder, addresses }: NodeOptions,
+  config: Pick<RaftConfig, 'announceCommits'> = {},
+): Promise<CountingNode> {
   const peers = (peer: string): string | undefined => addresses[ids.indexOf(peer)];
   const server = createServer().listen(Number(peers(id)?.split(':')[1]), '127.0.0.1');
   const network = websocketNetwork({ ...common, id, peers, sockets: acceptPeers(server) });
   const { recovered, storage } = await diskStore({ ...common, folder, node: id });
   const machine = stateMachine({ ...counting, scheduler: turnScheduler });
-  const core = raft({ ...configOf(id), ...recovered }, turnScheduler);
+  const core = raft({ ...configOf(id), ...config, ...recovered }, turnScheduler);
   const adapters = { clock: clock(), storage, network, stateMachine: machine.adapter };
   return started(id, loop(core, adapters), machine);
+}
+
+/** As in hashicorp/raft, followers learn of a commit with the next entry or heartbeat. */
+export function unannounced(options: NodeOptions): Promise<CountingNode> {
+  return direct(options, { announceCommits: false });
 }
 
 /** As in the tutorial: a `webSocket` of RxJS to the relay, and an entry for each command. */

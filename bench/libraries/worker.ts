@@ -1,9 +1,9 @@
 /** One node of the part `libraries`. The arguments are `KIND ID FOLDER ADDRESS…`. */
 import { serveRounds } from './callers.js';
 import { floor } from './floor.js';
-import { direct, tutorial } from './wirings.js';
+import { direct, tutorial, unannounced } from './wirings.js';
 
-const kinds = { direct, tutorial, floor };
+const kinds = { direct, unannounced, tutorial, floor };
 
 export type Kind = keyof typeof kinds;
 

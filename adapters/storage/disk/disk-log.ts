@@ -7,6 +7,7 @@ import { setTimeout } from 'node:timers/promises';
 import type { StorageAction } from '../../../lib/action.js';
 import { contains } from '../../../lib/entries.js';
 import type { LogIndex, LogPosition } from '../../../lib/position.js';
+import { RecentBytes } from '../../codec/recent-bytes.js';
 import type { Codec } from '../../codec/values.js';
 import { invalidWrite } from '../group-commit.js';
 import {
@@ -56,8 +57,11 @@ export class DiskLog<C> {
   /** The segments that a durable snapshot covers, oldest first, with their highest index. */
   private readonly coveredSegments: { readonly segment: number; readonly last: LogIndex }[] = [];
   private retainedAfter: LogIndex = Infinity;
+  private readonly commands: RecentBytes<C>;
 
-  constructor(private readonly options: DiskLogOptions<C>) {}
+  constructor(private readonly options: DiskLogOptions<C>) {
+    this.commands = RecentBytes.forStore(options.commands);
+  }
 
   /** The number of the last record. */
   get number(): number {
@@ -118,6 +122,7 @@ export class DiskLog<C> {
   }
 
   async close(): Promise<void> {
+    this.commands.clear();
     this.retainAfter(Infinity);
     await this.deleting;
     await this.options.writer.close();
@@ -166,14 +171,14 @@ export class DiskLog<C> {
   }
 
   private *blocksOf(actions: Actions<C>): Generator<Block<Uint8Array>> {
-    const { commands, content, snapshots } = this.options;
+    const { content, snapshots } = this.options;
     for (const { hardState, snapshot, entries } of actions) {
       if (snapshot) {
         if (!snapshots.has(snapshot.data)) throw new RangeError(notWritten);
         yield content.blockOf(snapshot);
       }
       if (entries) {
-        for (const slice of slicesOf(entries, commands, maxRecordBytes)) {
+        for (const slice of slicesOf(entries, this.commands, maxRecordBytes)) {
           yield { type: 'entries', entries: slice };
         }
       }

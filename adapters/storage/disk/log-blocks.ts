@@ -27,6 +27,7 @@ import {
   unpackSnapshot,
 } from '../../codec/entries.js';
 import { packTemporary } from '../../codec/message-pack.js';
+import type { RecentBytes } from '../../codec/recent-bytes.js';
 import type { Codec } from '../../codec/values.js';
 import { byteCodec, DecodeError, valueCodec } from '../../codec/values.js';
 import type { Identity } from '../records.js';
@@ -145,7 +146,7 @@ export const blockCost = 2048;
  */
 export function* slicesOf<C>(
   entries: LogEntries<C>,
-  commands: Codec<C>,
+  commands: RecentBytes<C>,
   maxBytes: number,
 ): Generator<LogEntries<Uint8Array>> {
   const column = entries.commands;
@@ -156,8 +157,7 @@ export function* slicesOf<C>(
   let slot: (Uint8Array | undefined)[] = [];
   let [begin, bytes] = [0, 0];
   for (let at = 0; at < column.length; at += 1) {
-    const command = column[at];
-    const encoded = command === undefined ? undefined : commands.encode(command);
+    const encoded = commands.take(entries, at);
     slot.push(encoded);
     bytes += entryCost + (encoded?.length ?? 0);
     if (bytes < maxBytes || at + 1 === column.length) continue;
