@@ -121,6 +121,6 @@ export const parts = {
   coverage: { about: 'the tests cover 95 % of the core', jobs: ['npm run coverage'] },
   bench: {
     about: 'the benchmarks still run',
-    jobs: ['npx tsc -p bench && node dist/bench/main.js --quick core operator growth'],
+    jobs: ['npx tsc -p bench && node dist/bench/main.js --quick core operator libraries growth'],
   },
 };
