@@ -8,10 +8,7 @@ import type { LogEntries } from '../../lib/entries.js';
 import type { LogPosition } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
 import { DecodeError, pack, unpackList } from './message-pack.js';
-import type { EncodedCommands } from './recent-bytes.js';
-import { RecentBytes } from './recent-bytes.js';
 import type { Codec } from './values.js';
-import { makesNewBytes } from './values.js';
 
 export function packEntries<C>(entries: LogEntries<C>, commands: Codec<C>): Uint8Array {
   return pack(fieldsOfEntries(entries, commands));
@@ -37,37 +34,11 @@ export function fieldsOfEntries<C>(entries: LogEntries<C>, commands: Codec<C>): 
 
 /** Throws a DecodeError if the bytes are not a valid range of a log. */
 export function unpackEntries<C>(bytes: Uint8Array, commands: Codec<C>): LogEntries<C> {
-  return entriesOf(unpackList(bytes), commands);
+  return entriesOfFields(unpackList(bytes), commands);
 }
 
-/** `fieldsOfEntries` for a message. Keeps the bytes for the store. */
-export function fieldsToSend<C>(entries: LogEntries<C>, commands: Codec<C>): readonly unknown[] {
-  const fields = fieldsOfEntries(entries, commands);
-  RecentBytes.forNetwork(commands)?.keep(entries, commandsIn(fields, makesNewBytes(commands)));
-  return fields;
-}
-
-/** `unpackEntries` for a message. Keeps the bytes for the store. */
-export function unpackReceived<C>(bytes: Uint8Array, commands: Codec<C>): LogEntries<C> {
-  const recent = RecentBytes.forNetwork(commands);
-  if (recent === undefined) return unpackEntries(bytes, commands);
-  const fields = unpackList(bytes);
-  // Copy first: a codec may decode in place.
-  const encoded = commandsIn(fields, false);
-  const entries = entriesOf(fields, commands);
-  recent.keep(entries, encoded);
-  return entries;
-}
-
-/** Copies the bytes unless they are new, because a socket or a codec may use its buffer again. */
-function commandsIn(fields: readonly unknown[], areNew: boolean): EncodedCommands {
-  const column = fields.at(-1);
-  if (!Array.isArray(column)) return [];
-  if (areNew) return column as EncodedCommands;
-  return column.map((slot) => (slot instanceof Uint8Array ? new Uint8Array(slot) : null));
-}
-
-function entriesOf<C>(fields: readonly unknown[], commands: Codec<C>): LogEntries<C> {
+/** The inverse of `fieldsOfEntries`. Throws as `unpackEntries` does. */
+export function entriesOfFields<C>(fields: readonly unknown[], commands: Codec<C>): LogEntries<C> {
   const [term, index, length, runs, configs, column] = fieldsOf(fields, 6);
   const slots = column === null ? null : listOf(column).map((slot) => commandOf(slot, commands));
   const entries: LogEntries<C> = {

@@ -13,8 +13,9 @@ import type { LogEntries } from '../../lib/entries.js';
 import { lastIndex, termAt, truncate } from '../../lib/entries.js';
 import type { Message } from '../../lib/message.js';
 import type { LogIndex, NodeId, Term } from '../../lib/position.js';
-import { fieldsOf, fieldsToSend, naturalOf, positionOf, unpackReceived } from './entries.js';
+import { entriesOfFields, fieldsOf, fieldsOfEntries, naturalOf, positionOf } from './entries.js';
 import { DecodeError, pack, packTemporary, unpackList } from './message-pack.js';
+import { copyCommands, recentBytesOf } from './recent-bytes.js';
 import type { Codec } from './values.js';
 
 const kindOf = {
@@ -58,9 +59,7 @@ export function messageCodec<C>(
     encode(message) {
       const header = pack(headerOf(message));
       const entries =
-        message.type === 'appendEntriesCall'
-          ? packTemporary(fieldsToSend(message.entries, commands))
-          : noEntries;
+        message.type === 'appendEntriesCall' ? packToSend(message.entries, commands) : noEntries;
       const bytes = allocate(2 + header.length + entries.length);
       bytes[0] = header.length >>> 8;
       bytes[1] = header.length & 0xff;
@@ -76,6 +75,21 @@ export function messageCodec<C>(
       return messageOf(unpackList(bytes.subarray(2, end)), bytes.subarray(end), commands);
     },
   };
+}
+
+function packToSend<C>(entries: LogEntries<C>, commands: Codec<C>): Uint8Array {
+  const fields = fieldsOfEntries(entries, commands);
+  recentBytesOf(commands)?.add(entries, copyCommands(fields));
+  return packTemporary(fields);
+}
+
+function unpackReceived<C>(bytes: Uint8Array, commands: Codec<C>): LogEntries<C> {
+  const fields = unpackList(bytes);
+  const recent = recentBytesOf(commands);
+  const copies = recent ? copyCommands(fields) : [];
+  const entries = entriesOfFields(fields, commands);
+  recent?.add(entries, copies);
+  return entries;
 }
 
 function headerOf(message: Message): readonly (string | number | boolean)[] {

@@ -1,5 +1,5 @@
 /**
- * Lets a store reuse the work of the network, if both have the same codec object. The network
+ * Lets `diskStore` reuse the work of the network, if both have the same codec object. The network
  * keeps the bytes of each command that it encodes or decodes. The store takes them if it gets the
  * same command at the same position, and otherwise encodes the command itself.
  *
@@ -18,79 +18,86 @@ const maxBytes = 4 << 20;
 /** What an entry needs beside its bytes. */
 const entryBytes = 256;
 
-/** The bytes of each entry in a range. Null for an entry that has none. */
-export type EncodedCommands = readonly (Uint8Array | null)[];
+export interface RecentBytes<C> {
+  /** Keeps the bytes of the commands, which `copyCommands` has returned. */
+  add(entries: LogEntries<C>, copies: readonly unknown[]): void;
+  /** The bytes of `entries.commands[at]`. Throws what the codec throws. */
+  take(entries: LogEntries<C>, at: number): Uint8Array | undefined;
+  clear(): void;
+}
 
-interface Kept<C> {
-  readonly command: C;
+interface Kept {
+  readonly command: unknown;
   readonly index: LogIndex;
   readonly term: Term | null;
   readonly bytes: Uint8Array;
 }
 
+/** Networks only look here, so that pages do not load `newRecentBytes`. */
 const byCodec = new WeakMap<object, unknown>();
 
-export class RecentBytes<C> {
-  private readonly kept = new Map<unknown, Kept<C>>();
-  private size = 0;
+/** Undefined if no store has this codec. */
+export function recentBytesOf<C>(codec: Codec<C>): RecentBytes<C> | undefined {
+  return byCodec.get(codec) as RecentBytes<C> | undefined;
+}
 
-  private constructor(private readonly codec: Codec<C>) {}
+/** For a store: from now on, the networks with this codec keep their bytes. */
+export function requestBytes<C>(codec: Codec<C>): RecentBytes<C> {
+  const recent = recentBytesOf(codec) ?? newRecentBytes(codec);
+  // The commands of `byteCodec` need no encoding. JavaScript may pass no codec at all.
+  if ((codec as object) !== byteCodec && Object(codec) === codec) byCodec.set(codec, recent);
+  return recent;
+}
 
-  /** From now on, the networks with this codec keep their bytes. */
-  static forStore<C>(codec: Codec<C>): RecentBytes<C> {
-    const recent = RecentBytes.forNetwork(codec) ?? new RecentBytes(codec);
-    // The commands of `byteCodec` need no encoding. A store that only votes needs no codec.
-    if ((codec as object) !== byteCodec && Object(codec) === codec) byCodec.set(codec, recent);
-    return recent;
-  }
+/**
+ * Copies the encoded commands in the result of `fieldsOfEntries`. A socket or a codec may use its
+ * buffer again, and a codec may decode in place.
+ */
+export function copyCommands(fields: readonly unknown[]): readonly unknown[] {
+  const column = fields.at(-1);
+  if (!Array.isArray(column)) return [];
+  return column.map((slot) => slot instanceof Uint8Array && new Uint8Array(slot));
+}
 
-  /** Undefined if no store has this codec. */
-  static forNetwork<C>(codec: Codec<C>): RecentBytes<C> | undefined {
-    return byCodec.get(codec) as RecentBytes<C> | undefined;
-  }
-
-  /** The bytes must not change afterwards. */
-  keep(entries: LogEntries<C>, encoded: EncodedCommands): void {
-    if (this.size > maxBytes) this.clear();
-    entries.commands?.forEach((command, at) => {
-      const bytes = encoded[at];
-      if (command === undefined || !bytes) return;
-      const index = entries.prevPosition.index + 1 + at;
-      const key = keyOf(command, index);
-      this.remove(key);
-      this.kept.set(key, { command, index, term: termAt(entries, index), bytes });
-      this.size += entryBytes + bytes.length;
-    });
-  }
-
-  /** The bytes of `entries.commands[at]`. Throws what the codec throws. */
-  take(entries: LogEntries<C>, at: number): Uint8Array | undefined {
-    const command = entries.commands?.[at];
-    if (command === undefined) return undefined;
-    const index = entries.prevPosition.index + 1 + at;
-    const key = keyOf(command, index);
-    const kept = this.kept.get(key);
-    // A program may change an object, and propose it again.
-    const isSame = kept?.index === index && kept.term === termAt(entries, index);
-    if (!isSame || !Object.is(kept.command, command)) return this.codec.encode(command);
-    this.remove(key);
-    return kept.bytes;
-  }
-
-  clear(): void {
-    this.kept.clear();
-    this.size = 0;
-  }
-
-  private remove(key: unknown): void {
-    const kept = this.kept.get(key);
-    if (kept === undefined) return;
-    this.kept.delete(key);
-    this.size -= entryBytes + kept.bytes.length;
-  }
+function newRecentBytes<C>(codec: Codec<C>): RecentBytes<C> {
+  const all = new Map<unknown, Kept>();
+  let size = 0;
+  const clear = (): void => {
+    all.clear();
+    size = 0;
+  };
+  const remove = (key: unknown): Kept | undefined => {
+    const kept = all.get(key);
+    all.delete(key);
+    if (kept) size -= entryBytes + kept.bytes.length;
+    return kept;
+  };
+  return {
+    clear,
+    add(entries, copies) {
+      if (size > maxBytes) clear();
+      entries.commands?.forEach((command, at) => {
+        const bytes = copies[at];
+        if (!(bytes instanceof Uint8Array)) return;
+        const index = entries.prevPosition.index + at + 1;
+        remove(keyOf(command, index));
+        all.set(keyOf(command, index), { command, index, term: termAt(entries, index), bytes });
+        size += entryBytes + bytes.length;
+      });
+    },
+    take(entries, at) {
+      const command = entries.commands?.[at];
+      if (command === undefined) return undefined;
+      const index = entries.prevPosition.index + at + 1;
+      const kept = remove(keyOf(command, index));
+      // A program may change an object, and propose it again.
+      const isSame = kept?.index === index && kept.term === termAt(entries, index);
+      return isSame && Object.is(kept.command, command) ? kept.bytes : codec.encode(command);
+    },
+  };
 }
 
 /** Several nodes of a process can have the same index, and several entries the same text. */
 function keyOf(command: unknown, index: LogIndex): unknown {
-  return typeof command === 'object' && command !== null ? command : index;
+  return Object(command) === command ? command : index;
 }

@@ -112,7 +112,6 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
     return [{ type: 'put', key: marksKey, value }];
   };
   const close = async (): Promise<void> => {
-    writer.commands.clear();
     await commits.written();
     if (unsaved !== null) await backend.batch(takeMarks()).catch(() => undefined);
     await backend.close();

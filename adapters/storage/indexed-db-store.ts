@@ -27,7 +27,6 @@ export interface IndexedDbStoreOptions<C, S> {
   /** The name of the cluster. A database of another cluster or node is refused. */
   readonly cluster: string;
   readonly node: NodeId;
-  /** If the network has the same object, the store reuses the bytes of its messages. */
   readonly commands: Codec<C>;
   readonly snapshots: Codec<S>;
   /**

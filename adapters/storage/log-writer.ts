@@ -11,9 +11,7 @@ import { contains, lastIndex } from '../../lib/entries.js';
 import type { LogIndex, LogPosition } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
 import type { Codec } from '../codec/values.js';
-import { byteCodec } from '../codec/values.js';
 import { packEntries, packSnapshot } from '../codec/entries.js';
-import { RecentBytes } from '../codec/recent-bytes.js';
 import { MutableLog } from './mutable-log.js';
 import type { Head } from './records.js';
 import { headKey, recordKey, sealHead, sealNumbered, snapshotKey } from './records.js';
@@ -38,14 +36,11 @@ export class LogWriter<C, S> {
   private readonly history = new MutableLog('none');
   private readonly records: LiveRecord[] = [];
   private operations: Operation[] = [];
-  readonly commands: RecentBytes<C>;
 
   constructor(
     public head: Head,
     private readonly codecs: Codecs<C, S>,
-  ) {
-    this.commands = RecentBytes.forStore(codecs.commands);
-  }
+  ) {}
 
   /* The next three restore the state when a store is opened. */
 
@@ -94,8 +89,7 @@ export class LogWriter<C, S> {
     while ((this.records.at(-1)?.prevIndex ?? -1) >= prevIndex) this.delete(this.records.pop());
     const before = this.records.at(-1)?.number ?? 0;
     const key = recordKey(number);
-    const commands = entries.commands?.map((_, at) => this.commands.take(entries, at)) ?? null;
-    this.put(key, sealNumbered(key, before, packEntries({ ...entries, commands }, byteCodec)));
+    this.put(key, sealNumbered(key, before, packEntries(entries, this.codecs.commands)));
     this.records.push({ number, prevIndex });
     this.head = { ...this.head, nextRecord: number + 1 };
   }

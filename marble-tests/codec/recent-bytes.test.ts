@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { messageCodec } from '../../adapters/codec/messages.js';
-import { RecentBytes } from '../../adapters/codec/recent-bytes.js';
+import { recentBytesOf, requestBytes } from '../../adapters/codec/recent-bytes.js';
 import type { Codec } from '../../adapters/codec/values.js';
 import { byteCodec, valueCodec } from '../../adapters/codec/values.js';
 import type { LogEntries, Message } from '../../lib/index.js';
@@ -22,7 +22,7 @@ function call(entries: LogEntries): Message {
 function node(given: Codec<unknown> = values) {
   const encode = vi.fn((value: unknown) => given.encode(value));
   const codec = { encode, decode: (bytes: Uint8Array) => given.decode(bytes) };
-  const recent = RecentBytes.forStore(codec);
+  const recent = requestBytes(codec);
   const messages = messageCodec(codec);
   const send = (entries: LogEntries) => messages.encode(call(entries));
   const receive = (frame: Uint8Array) => {
@@ -162,8 +162,8 @@ describe('the bytes that no store takes', () => {
   });
 
   it('are not kept for a codec without a store, or for byteCodec', () => {
-    RecentBytes.forStore(byteCodec);
-    expect(RecentBytes.forNetwork(byteCodec)).toBeUndefined();
-    expect(RecentBytes.forNetwork(valueCodec())).toBeUndefined();
+    requestBytes(byteCodec);
+    expect(recentBytesOf(byteCodec)).toBeUndefined();
+    expect(recentBytesOf(valueCodec())).toBeUndefined();
   });
 });

@@ -7,7 +7,8 @@ import { setTimeout } from 'node:timers/promises';
 import type { StorageAction } from '../../../lib/action.js';
 import { contains } from '../../../lib/entries.js';
 import type { LogIndex, LogPosition } from '../../../lib/position.js';
-import { RecentBytes } from '../../codec/recent-bytes.js';
+import type { RecentBytes } from '../../codec/recent-bytes.js';
+import { requestBytes } from '../../codec/recent-bytes.js';
 import type { Codec } from '../../codec/values.js';
 import { invalidWrite } from '../group-commit.js';
 import {
@@ -60,7 +61,7 @@ export class DiskLog<C> {
   private readonly commands: RecentBytes<C>;
 
   constructor(private readonly options: DiskLogOptions<C>) {
-    this.commands = RecentBytes.forStore(options.commands);
+    this.commands = requestBytes(options.commands);
   }
 
   /** The number of the last record. */
