@@ -16,11 +16,14 @@ import type { Round, Setup } from './cluster.js';
 import { Cluster } from './cluster.js';
 import type { Kind } from './worker.js';
 
-/** The commands in flight, and the aimed rate relative to the best setup of hashicorp/raft. */
+/**
+ * The commands in flight, the aimed rate relative to the best setup of hashicorp/raft, and the
+ * unmeasured rounds. The rate of a new Node process rises for ten rounds, while V8 compiles it.
+ */
 const cases = [
-  { inFlight: 1, least: 0.8 },
-  { inFlight: 16, least: 2 },
-  { inFlight: 256, least: 2.5 },
+  { inFlight: 1, least: 0.8, warmUp: 10 },
+  { inFlight: 16, least: 2, warmUp: 2 },
+  { inFlight: 256, least: 2.5, warmUp: 2 },
 ];
 
 const roundMs = 2000;
@@ -68,7 +71,7 @@ interface Result extends Setup, Baseline {
 /** Compares our setups with the best one of hashicorp/raft, and the first also with its others. */
 async function measure(
   clusters: readonly Cluster[],
-  { inFlight, least }: (typeof cases)[number],
+  { inFlight, least, warmUp }: (typeof cases)[number],
   { effort: { rounds, share }, progress }: Context,
 ): Promise<Row[]> {
   const title = `${inFlight} in flight`;
@@ -79,7 +82,7 @@ async function measure(
       measured[at]?.push(round);
       return round.perSecond;
     }),
-    { rounds, warmUp: 2 },
+    { rounds, warmUp },
     (round) => progress(`${title}, round ${round} of ${rounds}`),
   );
   const results = clusters.map(({ setup }, at) => ({
