@@ -15,7 +15,7 @@ import type { Message } from '../../lib/message.js';
 import type { LogIndex, NodeId, Term } from '../../lib/position.js';
 import { entriesOfFields, fieldsOf, fieldsOfEntries, naturalOf, positionOf } from './entries.js';
 import { DecodeError, pack, packTemporary, unpackList } from './message-pack.js';
-import { copyCommands, recentBytesOf } from './recent-bytes.js';
+import { copyCommands, recentBytes } from './recent-bytes.js';
 import type { Codec } from './values.js';
 
 const kindOf = {
@@ -79,13 +79,13 @@ export function messageCodec<C>(
 
 function packToSend<C>(entries: LogEntries<C>, commands: Codec<C>): Uint8Array {
   const fields = fieldsOfEntries(entries, commands);
-  recentBytesOf(commands)?.add(entries, copyCommands(fields));
+  recentBytes.get(commands)?.add(entries, copyCommands(fields));
   return packTemporary(fields);
 }
 
 function unpackReceived<C>(bytes: Uint8Array, commands: Codec<C>): LogEntries<C> {
   const fields = unpackList(bytes);
-  const recent = recentBytesOf(commands);
+  const recent = recentBytes.get(commands);
   const copies = recent ? copyCommands(fields) : [];
   const entries = entriesOfFields(fields, commands);
   recent?.add(entries, copies);

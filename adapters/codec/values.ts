@@ -171,14 +171,18 @@ function ownBytes(value: unknown): number {
   return headerBytes;
 }
 
-/** Not imported, because browsers have none. */
-const nodeBuffer = (globalThis as { Buffer?: { byteLength?(text: string): number } }).Buffer;
+/** Not the global, which in a page may be a slow polyfill. */
+const nodeBuffer = /* @__PURE__ */ (() => {
+  const { process } = globalThis as { process?: { getBuiltinModule?(name: string): unknown } };
+  const module = process?.getBuiltinModule?.('node:buffer');
+  return module as { Buffer: { byteLength(text: string): number } } | undefined;
+})();
 
 /** The length in UTF-8. */
 function textBytes(text: string): number {
   let bytes = text.length;
-  // Node recognizes ASCII five times as fast as the loop.
-  if (nodeBuffer?.byteLength?.(text) === bytes) return bytes;
+  // Node recognizes long ASCII texts several times as fast as the loop.
+  if (nodeBuffer?.Buffer.byteLength(text) === bytes) return bytes;
   for (let at = 0; at < text.length; at += 1) {
     const unit = text.charCodeAt(at);
     if (unit < 0x80) continue;

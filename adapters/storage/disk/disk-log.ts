@@ -7,8 +7,6 @@ import { setTimeout } from 'node:timers/promises';
 import type { StorageAction } from '../../../lib/action.js';
 import { contains } from '../../../lib/entries.js';
 import type { LogIndex, LogPosition } from '../../../lib/position.js';
-import type { RecentBytes } from '../../codec/recent-bytes.js';
-import { requestBytes } from '../../codec/recent-bytes.js';
 import type { Codec } from '../../codec/values.js';
 import { invalidWrite } from '../group-commit.js';
 import {
@@ -19,6 +17,8 @@ import {
   syncFolder,
   writeWhole,
 } from './folder.js';
+import type { KeptCommands } from './kept-commands.js';
+import { keepCommands } from './kept-commands.js';
 import type { Block, Head, SnapshotFile } from './log-blocks.js';
 import { blockCost, packBlock, slicesOf } from './log-blocks.js';
 import type { LogContent } from './log-content.js';
@@ -58,10 +58,10 @@ export class DiskLog<C> {
   /** The segments that a durable snapshot covers, oldest first, with their highest index. */
   private readonly coveredSegments: { readonly segment: number; readonly last: LogIndex }[] = [];
   private retainedAfter: LogIndex = Infinity;
-  private readonly commands: RecentBytes<C>;
+  private readonly commands: KeptCommands<C>;
 
   constructor(private readonly options: DiskLogOptions<C>) {
-    this.commands = requestBytes(options.commands);
+    this.commands = keepCommands(options.commands);
   }
 
   /** The number of the last record. */

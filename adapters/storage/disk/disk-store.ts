@@ -48,7 +48,7 @@ export interface DiskStoreOptions<C> {
   /** The name of the cluster. A folder of another cluster or node is refused. */
   readonly cluster: string;
   readonly node: NodeId;
-  /** If the network has the same object, the store reuses the bytes of its messages. */
+  /** If the network has the same object, the store reuses its bytes for commands of plain data. */
   readonly commands: Codec<C>;
   /** The log starts a new file after this many bytes. Default 32 MiB. */
   readonly segmentBytes?: number;

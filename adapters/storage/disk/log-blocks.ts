@@ -27,10 +27,10 @@ import {
   unpackSnapshot,
 } from '../../codec/entries.js';
 import { packTemporary } from '../../codec/message-pack.js';
-import type { RecentBytes } from '../../codec/recent-bytes.js';
 import type { Codec } from '../../codec/values.js';
 import { byteCodec, DecodeError, valueCodec } from '../../codec/values.js';
 import type { Identity } from '../records.js';
+import type { KeptCommands } from './kept-commands.js';
 
 /** Stands for a complete snapshot, and is the same on each node that receives it. */
 export interface SnapshotFile {
@@ -146,7 +146,7 @@ export const blockCost = 2048;
  */
 export function* slicesOf<C>(
   entries: LogEntries<C>,
-  commands: RecentBytes<C>,
+  commands: KeptCommands<C>,
   maxBytes: number,
 ): Generator<LogEntries<Uint8Array>> {
   const column = entries.commands;

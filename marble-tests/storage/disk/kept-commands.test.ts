@@ -1,10 +1,12 @@
+import { deserialize, serialize } from 'node:v8';
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
-import { messageCodec } from '../../adapters/codec/messages.js';
-import { recentBytesOf, requestBytes } from '../../adapters/codec/recent-bytes.js';
-import type { Codec } from '../../adapters/codec/values.js';
-import { byteCodec, valueCodec } from '../../adapters/codec/values.js';
-import type { LogEntries, Message } from '../../lib/index.js';
+import { messageCodec } from '../../../adapters/codec/messages.js';
+import { recentBytes } from '../../../adapters/codec/recent-bytes.js';
+import type { Codec } from '../../../adapters/codec/values.js';
+import { byteCodec, valueCodec } from '../../../adapters/codec/values.js';
+import { keepCommands } from '../../../adapters/storage/disk/kept-commands.js';
+import type { LogEntries, Message } from '../../../lib/index.js';
 
 const values = valueCodec<unknown>();
 
@@ -22,7 +24,7 @@ function call(entries: LogEntries): Message {
 function node(given: Codec<unknown> = values) {
   const encode = vi.fn((value: unknown) => given.encode(value));
   const codec = { encode, decode: (bytes: Uint8Array) => given.decode(bytes) };
-  const recent = requestBytes(codec);
+  const recent = keepCommands(codec);
   const messages = messageCodec(codec);
   const send = (entries: LogEntries) => messages.encode(call(entries));
   const receive = (frame: Uint8Array) => {
@@ -71,14 +73,62 @@ describe('a store does not encode', () => {
 
 describe('a store gets the right bytes', () => {
   it.each([
-    ['index', 5, 1],
-    ['term', 4, 2],
-  ])('of an object that was changed, and proposed again at another %s', (_, index, term) => {
+    ['another index', 5, 1],
+    ['another term', 4, 2],
+    ['the same position of another group', 4, 1],
+  ])('of an object that was changed, and proposed again at %s', (_, index, term) => {
     const { send, store } = node();
     const command = { attempt: 1 };
     send(range(4, [command]));
     command.attempt = 2;
     expect(store(range(index, [command], term))).toEqual([{ attempt: 2 }]);
+  });
+
+  const newCommand = () => ({ n: 1, list: [{ at: new Date(1) }], bytes: Uint8Array.of(1) });
+  type Command = ReturnType<typeof newCommand>;
+
+  it.each<[string, number, (command: Command) => unknown]>([
+    ['nothing', 0, () => undefined],
+    ['a field', 1, (command) => (command.n = 2)],
+    ['its fields, by adding one', 1, (command) => Object.assign(command, { more: 1 })],
+    ['its fields, by deleting one', 1, (command) => Reflect.deleteProperty(command, 'n')],
+    ['a list', 1, (command) => command.list.pop()],
+    ['a date within a list', 1, (command) => command.list[0]?.at.setTime(2)],
+    ['bytes', 1, (command) => command.bytes.fill(2)],
+  ])('if an operator changes %s of a command: it encodes %i times', (_, calls, change) => {
+    const [leader, follower] = [node(), node()];
+    const proposed = [newCommand()];
+    const received = follower.receive(leader.send(range(4, proposed))) as Command[];
+    leader.encode.mockClear();
+    [...proposed, ...received].forEach(change);
+    expect(leader.store(range(4, proposed))).toEqual(proposed);
+    expect(follower.store(range(4, received))).toEqual(proposed);
+    expect(leader.encode).toHaveBeenCalledTimes(calls);
+    expect(follower.encode).toHaveBeenCalledTimes(calls);
+  });
+
+  it('if an operator moves an item from one list to the next', () => {
+    const { send, store } = node();
+    const command: [number[], number[]] = [[1, 2], [3]];
+    send(range(4, [command]));
+    command[1].unshift(...command[0].splice(1));
+    expect(store(range(4, [command]))).toEqual([[[1], [2, 3]]]);
+  });
+
+  it('of a command with a Map, whose changes it would not see', () => {
+    const { send, store } = node({ encode: serialize, decode: deserialize });
+    const command = { map: new Map([['n', 1]]) };
+    send(range(4, [command]));
+    command.map.set('n', 2);
+    expect(store(range(4, [command]))).toEqual([{ map: new Map([['n', 2]]) }]);
+  });
+
+  it('of a circular command', () => {
+    const { send, store } = node({ encode: serialize, decode: deserialize });
+    const command: unknown[] = [];
+    command.push(command, command);
+    send(range(4, [command]));
+    expect(store(range(4, [command]))).toEqual([command]);
   });
 
   it('if another group has sent another text at the same position', () => {
@@ -162,8 +212,8 @@ describe('the bytes that no store takes', () => {
   });
 
   it('are not kept for a codec without a store, or for byteCodec', () => {
-    requestBytes(byteCodec);
-    expect(recentBytesOf(byteCodec)).toBeUndefined();
-    expect(recentBytesOf(valueCodec())).toBeUndefined();
+    keepCommands(byteCodec);
+    expect(recentBytes.get(byteCodec)).toBeUndefined();
+    expect(recentBytes.get(valueCodec())).toBeUndefined();
   });
 });
