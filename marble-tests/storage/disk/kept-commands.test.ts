@@ -107,12 +107,19 @@ describe('a store gets the right bytes', () => {
     expect(follower.encode).toHaveBeenCalledTimes(calls);
   });
 
-  it('if an operator moves an item from one list to the next', () => {
+  it.each<[string, object[], object[]]>([
+    ['moves an item to the next list', [[1, 2], [3]], [[1], [2, 3]]],
+    ['moves a field to the next object', [{ a: 1, b: 2 }, {}], [{ a: 1 }, { b: 2 }]],
+    ['renames a field', [{ a: 1 }], [{ b: 1 }]],
+  ])('if an operator %s', (_, command, changed) => {
     const { send, store } = node();
-    const command: [number[], number[]] = [[1, 2], [3]];
     send(range(4, [command]));
-    command[1].unshift(...command[0].splice(1));
-    expect(store(range(4, [command]))).toEqual([[[1], [2, 3]]]);
+    command.forEach((part, at) => {
+      if (Array.isArray(part)) part.length = 0;
+      for (const key of Object.keys(part)) Reflect.deleteProperty(part, key);
+      Object.assign(part, changed[at]);
+    });
+    expect(store(range(4, [command]))).toEqual([changed]);
   });
 
   it('of a command with a Map, whose changes it would not see', () => {
