@@ -6,10 +6,18 @@ import rxjsX from 'eslint-plugin-rxjs-x';
 import { defineConfig } from 'eslint/config';
 import typescript from 'typescript-eslint';
 
+const packedLiteral = {
+  selector:
+    "ObjectExpression > SpreadElement:matches([argument.type='ObjectExpression'], " +
+    "[argument.expression.type='ObjectExpression'])",
+  message: 'Write the properties out: a spread hides a misspelt one from the compiler.',
+};
+
 const plainModules = [
   { selector: 'ExportAllDeclaration', message: 'Export each name explicitly.' },
   { selector: 'ExportDefaultDeclaration', message: 'Named exports only.' },
   { selector: 'TSEnumDeclaration', message: 'Use a union of strings: it is plain data.' },
+  packedLiteral,
 ];
 
 const globals = [
@@ -289,7 +297,7 @@ export default defineConfig(
   { files: operatorFiles, rules: { 'no-restricted-imports': importsOfLib('^(?!rxjs$)[^.]') } },
   {
     files: ['**/*.config.{js,ts}', 'examples/board/app/*.{ts,tsx}'],
-    rules: { 'no-restricted-syntax': 'off' },
+    rules: { 'no-restricted-syntax': ['error', packedLiteral] },
   },
   {
     // A loader of React Router redirects or refuses by throwing a Response.

@@ -29,8 +29,13 @@ const entryPoints = new Map(
 async function bytesOf(contents: string): Promise<number> {
   const { outputFiles } = await build({
     stdin: { contents, resolveDir: root },
-    ...{ bundle: true, minify: true, write: false, logLevel: 'silent' },
-    ...{ format: 'esm', platform: 'browser', target: 'es2022' },
+    bundle: true,
+    minify: true,
+    write: false,
+    logLevel: 'silent',
+    format: 'esm',
+    platform: 'browser',
+    target: 'es2022',
     external: ['rxjs', 'react', '@angular/core'],
   });
   const sizes = outputFiles.map((each) => gzipSync(each.contents, { level: 9 }).length);
@@ -130,8 +135,14 @@ describe('a page with a room', () => {
 it('the command line loads the core, server, disk store and simulator only on demand', async () => {
   const main = 'adapters/cli/program.ts';
   const { metafile } = await build({
-    ...{ entryPoints: [main], absWorkingDir: root, bundle: true, write: false, metafile: true },
-    ...{ format: 'esm', platform: 'node', packages: 'external' },
+    entryPoints: [main],
+    absWorkingDir: root,
+    bundle: true,
+    write: false,
+    metafile: true,
+    format: 'esm',
+    platform: 'node',
+    packages: 'external',
   });
   const loaded = new Set([main]);
   for (const file of loaded) {

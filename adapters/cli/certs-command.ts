@@ -126,7 +126,8 @@ const operator: Owner = { name: 'operator', rights: 'admin', hosts: [] };
 
 function nodesOf(peers: string, hosts: readonly string[]): Owner[] {
   return Object.entries(peersOf(peers)).map(([name, address]) => ({
-    ...{ name: nameOf(name), rights: 'node' },
+    name: nameOf(name),
+    rights: 'node',
     hosts: [parseAddress(address).host, ...hosts, 'localhost', '127.0.0.1'],
   }));
 }
@@ -214,7 +215,9 @@ class Authority {
     const keys = await newKeys();
     const { BasicConstraintsExtension, KeyUsagesExtension, KeyUsageFlags } = x509;
     const certificate = await x509.X509CertificateGenerator.createSelfSigned({
-      ...{ keys, signingAlgorithm: algorithm, ...validity(authorityDays) },
+      keys,
+      signingAlgorithm: algorithm,
+      ...validity(authorityDays),
       name: [{ O: [organization] }, { CN: [`authority ${randomBytes(4).toString('hex')}`] }],
       extensions: [
         new BasicConstraintsExtension(true, 0, true),
@@ -242,8 +245,11 @@ class Authority {
     }));
     const { clientAuth, serverAuth } = x509.ExtendedKeyUsage;
     const certificate = await x509.X509CertificateGenerator.create({
-      ...{ signingAlgorithm: algorithm, ...validity(days, issuer.notAfter.getTime()) },
-      ...{ issuer: issuer.subjectName, publicKey: keys.publicKey, signingKey: this.key },
+      signingAlgorithm: algorithm,
+      ...validity(days, issuer.notAfter.getTime()),
+      issuer: issuer.subjectName,
+      publicKey: keys.publicKey,
+      signingKey: this.key,
       // The library parses quotes and backslashes in a plain string.
       subject: new x509.Name([
         { O: [organization] },

@@ -102,7 +102,8 @@ export function nodeOptions(given: NodeFlags, host = hostname()): KeyValueNodeOp
   };
   const options = { id, cluster, folder: resolve(flags.data), listen, nodes: members };
   return {
-    ...{ ...options, ...access },
+    ...options,
+    ...access,
     ...(contacts.length > 0 ? { contacts } : {}),
     ...(snapshotEvery === undefined ? {} : { snapshotEvery }),
     ...(snapshotInterval === undefined ? {} : { snapshotIntervalMs: snapshotInterval * 1000 }),
@@ -153,7 +154,10 @@ function discovered(flags: NodeFlags, host: string): NodeFlags & { readonly id: 
     each.startsWith(`${domain}.`) ? [each, `${id}.${each}`] : each,
   );
   return {
-    ...{ cluster: name, advertise: addressOf(id), ...flags, id },
+    cluster: name,
+    advertise: addressOf(id),
+    ...flags,
+    id,
     ...(first.includes(id) ? { peers } : { join: first.map(addressOf) }),
     // Clients may use the domain: it has the addresses of all nodes.
     allowHost: [domain, ...hosts].join(),

@@ -55,7 +55,8 @@ export async function pageServer(options: PageServerOptions): Promise<PageServer
   const port = await listen(server, options.port).catch(() => listen(server, 0));
   const token = randomBytes(18).toString('base64url');
   const sockets = acceptSockets(server, {
-    ...{ path: controlPath, maxPayload },
+    path: controlPath,
+    maxPayload,
     maxSockets: maxConnections,
     refuse: (request) => refusalOf(request, port, token),
   }).subscribe(({ socket }) => serveControl(socket, options.processes));

@@ -6,8 +6,15 @@ import { DecodeError, refusal } from './values.js';
 
 /** The code of each kind of container in a piece. */
 export const kinds = {
-  ...{ list: 1, record: 2, map: 3, set: 4, text: 5, bytes: 6 },
-  ...{ OrderedMap: 7, OrderedSet: 8, List: 9 },
+  list: 1,
+  record: 2,
+  map: 3,
+  set: 4,
+  text: 5,
+  bytes: 6,
+  OrderedMap: 7,
+  OrderedSet: 8,
+  List: 9,
 } as const;
 
 /** The number of entries that are taken from a Map or a Set at once. */

@@ -52,8 +52,16 @@ export function firstReplica<State, Command, Result>(
   const { id, scheduler, started, role$, leader$, isLeader$, status$ } = node;
   const { dispatch, dispatch$, changeVoters } = node;
   return {
-    ...{ id, scheduler, started, role$, leader$, isLeader$, status$ },
-    ...{ dispatch, dispatch$, changeVoters },
+    id,
+    scheduler,
+    started,
+    role$,
+    leader$,
+    isLeader$,
+    status$,
+    dispatch,
+    dispatch$,
+    changeVoters,
     state$: shown$.asObservable(),
     get state() {
       return shown();

@@ -95,7 +95,11 @@ function connected(urls: readonly string[], options: ClientSettings): Transport 
     ask: (request, receiver) => settleWith(askStore(calls, request), receiver),
     watch$: (request) =>
       watchThroughReconnects({
-        ...{ ...request, urls, dialer, connectTimeoutMs, timeoutMs: Infinity },
+        ...request,
+        urls,
+        dialer,
+        connectTimeoutMs,
+        timeoutMs: Infinity,
         retryDelayMs: (failures) => backoffMs(failures, { reconnectDelayMs, random }),
       }),
     closed$,

@@ -86,7 +86,8 @@ export async function runNode(
       ...options,
       initialVoters: contacts.length > 0 ? [] : Object.keys(nodes),
       snapshotEvery: { entries, ms: options.snapshotIntervalMs ?? Infinity },
-      ...{ trace: trace?.write, record: record?.write },
+      trace: trace?.write,
+      record: record?.write,
       traceWarning: () => traceWarning,
       onEvent: (event) => {
         // A file that can't be written must be noticed before the node says that it listens.

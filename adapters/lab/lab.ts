@@ -82,7 +82,9 @@ const operation =
  * which may send it on to the leader.
  */
 export const write = (on: string, key: string, value: unknown): Operation => ({
-  ...{ type: 'write', on, key },
+  type: 'write',
+  on,
+  key,
   value: typeof value === 'string' ? value : JSON.stringify(value),
 });
 /** A client reads a key. */
@@ -99,7 +101,8 @@ export const cut = operation('cut');
 export const heal = (on = ''): Operation => ({ type: 'heal', on, value: '' });
 /** From now on each write to the disk takes this time. 0: the normal time. */
 export const slowDisk = (on: string, ms: number): Operation => ({
-  ...{ type: 'slowDisk', on },
+  type: 'slowDisk',
+  on,
   value: String(ms),
 });
 /** Lets the election timer of a node elapse now. */

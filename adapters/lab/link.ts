@@ -14,11 +14,28 @@ const version = '1';
 
 /** Links in the wild have these letters: add some, and never change one. */
 const letters: { readonly [T in StepType]: string } = {
-  ...{ write: 'w', read: 'r', kill: 'k', start: 's', pause: 'p', resume: 'g', cut: 'c', heal: 'h' },
-  ...{ slowDisk: 'd', timeOut: 't', transfer: 'l', add: 'a', remove: 'x', snapshot: 'z' },
+  write: 'w',
+  read: 'r',
+  kill: 'k',
+  start: 's',
+  pause: 'p',
+  resume: 'g',
+  cut: 'c',
+  heal: 'h',
+  slowDisk: 'd',
+  timeOut: 't',
+  transfer: 'l',
+  add: 'a',
+  remove: 'x',
+  snapshot: 'z',
 };
 const ruleLetters: { readonly [R in Rule]: string } = {
-  ...{ majority: 'm', vote: 'v', disk: 'd', log: 'l', term: 't', read: 'r' },
+  majority: 'm',
+  vote: 'v',
+  disk: 'd',
+  log: 'l',
+  term: 't',
+  read: 'r',
 };
 
 export interface Place {
@@ -67,7 +84,9 @@ function decode(text: string): Step {
     /^(\d+)([a-z])([1-9-]*)(?::([^=]*))?(?:=(.*))?$/.exec(text) ?? [];
   const groups = nodes.split('-').map((ids) => Array.from(ids, (id) => `n${id}`).join(' '));
   return {
-    ...{ at: Number(at), type: keyOf(letters, letter), on: groups.join(' | ') },
+    at: Number(at),
+    type: keyOf(letters, letter),
+    on: groups.join(' | '),
     ...([letters.write, letters.read].includes(letter) && { key: decodeURIComponent(key) }),
     value: decodeURIComponent(value),
   };

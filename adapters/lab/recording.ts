@@ -62,12 +62,17 @@ export function recordedRun(texts: readonly string[], before: Run | null = null)
   }
   for (const record of records.values()) record.end(until);
   return withCauses({
-    ...{ recordedAt, nodes, messages: messagesOf(lines, recordedAt), initialState: null },
+    recordedAt,
+    nodes,
+    messages: messagesOf(lines, recordedAt),
+    initialState: null,
     plan: { seed: 0, nodes: nodes.length, until, steps: [], broken: [] },
     views: new Map([...records].map(([id, { views }]) => [id, views])),
     events: events.sort((a, b) => a.at - b.at),
     violations: events.flatMap(({ mark, text }) => (mark === 'violation' ? [text] : [])),
-    ...{ timers: new Map(), requests: [], confirmed: [] },
+    timers: new Map(),
+    requests: [],
+    confirmed: [],
   });
 }
 

@@ -19,7 +19,12 @@ export function harmOf(plan: Plan, seed: number): Plan | null {
 
 /** The scene of the course that shows what a rule is for. */
 const sceneOf: { readonly [R in Rule]: number } = {
-  ...{ majority: 4, vote: 6, disk: 3, log: 4, term: 5, read: 4 },
+  majority: 4,
+  vote: 6,
+  disk: 3,
+  log: 4,
+  term: 5,
+  read: 4,
 };
 
 /** The same steps, a little earlier or later, and with other delays. */

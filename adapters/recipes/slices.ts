@@ -127,7 +127,10 @@ export function slice<S extends Slices, Name extends keyof S & string>(
   roots.set(state$, rootOf(whole));
   paths.set(state$, [...pathOf(whole), name]);
   return {
-    ...{ id, scheduler, status$, state$ },
+    id,
+    scheduler,
+    status$,
+    state$,
     get state() {
       return partOf(whole.state);
     },

@@ -129,11 +129,16 @@ export function followState<State, Command, Result>(
 ): Observed<State> {
   const { reconnectDelayMs = { minimum: 100, maximum: 5000 }, random = Math.random } = options;
   const following: FollowOptions = {
-    ...{ ...options, urls, dialer: webDialer(urls, options) },
+    ...options,
+    urls,
+    dialer: webDialer(urls, options),
     retryDelayMs: (failures) => backoffMs(failures, { reconnectDelayMs, random }),
   };
   const status$ = new BehaviorSubject<ObserverStatus>({
-    ...{ phase: 'idle', url: null, index: null, error: null },
+    phase: 'idle',
+    url: null,
+    index: null,
+    error: null,
   });
   const versions = new VersionedState({ initialState: undefined as State, ...options }, freezes);
   const { initialState } = options;

@@ -29,7 +29,8 @@ export function tailOf(
   const last = log.lastPosition;
   const slice = log.slice(Math.max(compactedIndex, last.index - maxCells), last.index);
   const entries = [...positionedEntries(slice)].map(({ position, entry }) => ({
-    ...{ ...position, type: entry.type },
+    ...position,
+    type: entry.type,
     bytes: entry.type === 'command' ? (entry.command?.length ?? 0) : 0,
   }));
   return { last, snapshot: log.snapshotPosition.index, entries };

@@ -170,7 +170,10 @@ export const requestKinds: {
   readonly [Type in NodeRequest['type']]: RequestKind<RequestOf<Type>>;
 } = {
   dispatch: {
-    ...{ code: 1, role: 'write', isChange: true, isAudited: true },
+    code: 1,
+    role: 'write',
+    isChange: true,
+    isAudited: true,
     isRepeatable: ({ requestId }) => requestId !== null,
     fields: ({ requestId, command }) => [requestId, command],
     parse: (fields) => {
@@ -180,17 +183,20 @@ export const requestKinds: {
   },
   readIndex: { code: 2, role: 'read', ...withoutFields('readIndex') },
   watch: {
-    ...{ code: 3, role: 'read' },
+    code: 3,
+    role: 'read',
     fields: ({ after }) => [after],
     parse: ([after]) => (after === null || isIndex(after)) && { type: 'watch', after },
   },
   changeVoters: {
-    ...{ code: 4, ...administration },
+    code: 4,
+    ...administration,
     fields: ({ voters }) => voters,
     parse: (fields) => ({ type: 'changeVoters', voters: votersOf(fields) }),
   },
   query: {
-    ...{ code: 5, role: 'read' },
+    code: 5,
+    role: 'read',
     fields: ({ query, stale, isStructured }) =>
       isStructured ? [query, stale, true] : [query, stale],
     parse: ([query, stale, isStructured]) =>
@@ -203,7 +209,8 @@ export const requestKinds: {
       },
   },
   subscribe: {
-    ...{ code: 6, role: 'read' },
+    code: 6,
+    role: 'read',
     fields: ({ query }) => [query],
     // A copy: a subscription outlives the frame, which may have other requests in it.
     parse: ([query]) =>
@@ -212,29 +219,34 @@ export const requestKinds: {
   status: { code: 7, role: 'read', ...withoutFields('status') },
   snapshot: { code: 8, role: 'admin', isAudited: true, ...withoutFields('snapshot') },
   add: {
-    ...{ code: 9, ...administration },
+    code: 9,
+    ...administration,
     fields: ({ id, address }) => [id, address],
     parse: ([id, address]) => isNodeId(id) && isAddress(address) && { type: 'add', id, address },
   },
   remove: {
-    ...{ code: 10, ...administration },
+    code: 10,
+    ...administration,
     fields: ({ id }) => [id],
     parse: ([id]) => isNodeId(id) && { type: 'remove', id },
   },
   transfer: {
-    ...{ code: 11, ...administration },
+    code: 11,
+    ...administration,
     fields: ({ to }) => [to],
     parse: ([to]) => (to === null || isNodeId(to)) && { type: 'transfer', to },
   },
   // It has the keys of all clients.
   backup: { code: 12, role: 'admin', isAudited: true, ...withoutFields('backup') },
   start: {
-    ...{ code: 20, role: 'node' },
+    code: 20,
+    role: 'node',
     fields: fieldsOfStart,
     parse: (fields) => ({ type: 'start', ...startOf(fields) }),
   },
   barrier: {
-    ...{ code: 21, role: 'node' },
+    code: 21,
+    role: 'node',
     fields: ({ id, incarnation }) => (incarnation === undefined ? [id] : [id, incarnation]),
     parse: ([id, incarnation]) =>
       isNodeId(id) && { type: 'barrier', id, ...(isIndex(incarnation) && { incarnation }) },

@@ -44,10 +44,20 @@ export function nodeStatusOf(node: NodeParts, running: RunningNode | null): Node
   const { active, wanted } = options.machine.format;
   const { all: limits, lowest: lowestLimit } = running?.limits ?? {};
   return {
-    ...{ ...own, id, address: members.get(id) ?? own.address, role, term, commit, applied },
-    ...{ leader, ...(keys !== undefined && { keys }), ...(bytes !== undefined && { bytes }) },
+    ...own,
+    id,
+    address: members.get(id) ?? own.address,
+    role,
+    term,
+    commit,
+    applied,
+    leader,
+    ...(keys !== undefined && { keys }),
+    ...(bytes !== undefined && { bytes }),
     health: tracker.health.report(running?.saved.isLoading ?? true),
-    ...{ voters, nonVoters: [...config.nonVoters], members: Object.fromEntries(members) },
+    voters,
+    nonVoters: [...config.nonVoters],
+    members: Object.fromEntries(members),
     ...(limits && { limits }),
     ...(lowestLimit && { lowestLimit }),
     ...(reducer && { reducer }),

@@ -83,7 +83,9 @@ export class StatusTracker {
   readonly leader$ = new BehaviorSubject<NodeId | null>(null);
   readonly applied$ = new Subject<LogIndex>();
   readonly config$ = new BehaviorSubject<CurrentConfig>({
-    ...{ config: noCluster, index: 0, isCommitted: false },
+    config: noCluster,
+    index: 0,
+    isCommitted: false,
   });
   /** The sender of each message. */
   readonly sender$ = new Subject<NodeId>();
@@ -113,8 +115,16 @@ export class StatusTracker {
     priority: Priority = 1,
   ) {
     this.current = {
-      ...{ id, priority, role: 'follower', term: 0, leaderId: null },
-      ...{ commitIndex: 0, appliedIndex: 0, version: 1, config: noCluster, isRemoved: false },
+      id,
+      priority,
+      role: 'follower',
+      term: 0,
+      leaderId: null,
+      commitIndex: 0,
+      appliedIndex: 0,
+      version: 1,
+      config: noCluster,
+      isRemoved: false,
       snapshotFault: null,
     };
     this.health = new HealthTracker(id, priority);

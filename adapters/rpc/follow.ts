@@ -86,7 +86,9 @@ export function follow<Request, Answer extends Typed, Event>(
       attempts += 1;
       const { request, history } = reader.resume(url);
       const connection = new SocketConnection(url, protocol, dialer, {
-        ...{ history, isPatient, scheduler },
+        history,
+        isPatient,
+        scheduler,
         connectTimeoutMs: isPatient() ? idleTimeoutMs : options.connectTimeoutMs,
       });
       return connection.answers(request).pipe(

@@ -225,7 +225,10 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
     const opened$ = from(this.options.connect(leader));
     const connection$ = new AsyncSubject<Connection<Request, Answer>>();
     const current: LeaderConnection<Request, Answer> = {
-      ...{ leaderId: leader, opened$, connection$, open: null },
+      leaderId: leader,
+      opened$,
+      connection$,
+      open: null,
     };
     this.current = current;
     connection$.subscribe({

@@ -36,8 +36,11 @@ export function rpcServer<Request, Answer extends Typed>(
     return narrow ? `403 Forbidden: ${narrow}` : `401 Unauthorized: ${unidentified}`;
   };
   return acceptSockets(server, {
-    ...{ path: clientPath, maxPayload: options.protocol.maxFrameBytes },
-    ...{ maxSockets: limits.clients, identify, refuse },
+    path: clientPath,
+    maxPayload: options.protocol.maxFrameBytes,
+    maxSockets: limits.clients,
+    identify,
+    refuse,
   }).pipe(
     tap(({ socket, request }) => {
       const who = identify(request);

@@ -29,7 +29,8 @@ export async function askNode(
 ): Promise<NodeAnswer | Failure | Error> {
   try {
     const connection = await connect(address, nodeProtocol(), {
-      ...{ connectTimeoutMs: timeoutMs, tls },
+      connectTimeoutMs: timeoutMs,
+      tls,
       ...(cluster !== undefined && { cluster }),
     });
     const timer = setTimeout(() => connection.close('no answer in time'), timeoutMs);

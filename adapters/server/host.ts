@@ -90,8 +90,10 @@ export class HostedNode implements StartedNode {
       throw new ConfigError('cluster', `give a name of at most ${maxNameLength} characters`);
     }
     this.security = new Security(options, {
-      ...{ id, port: parseAddress(options.listen).port },
-      ...{ authorize: options.authorize, describe: options.describe },
+      id,
+      port: parseAddress(options.listen).port,
+      authorize: options.authorize,
+      describe: options.describe,
       onEvent: (event) => onEvent?.(event),
     });
     const notices = (this.notices = new Notices((event) => onEvent?.(event)));
@@ -129,7 +131,8 @@ export class HostedNode implements StartedNode {
       resources: () => ({
         warnings: this.warnings,
         budget: machine.status().budget,
-        ...{ disk: this.disk, tls: this.security.tls },
+        disk: this.disk,
+        tls: this.security.tls,
       }),
       onAnswered: (elapsedMs, isFailed) => feed.onAnswered(elapsedMs, isFailed),
       meter: options.meter,
@@ -140,7 +143,8 @@ export class HostedNode implements StartedNode {
     );
     this.slowReads = new SlowReads(() => this.stopLeading(), this.node.scheduler);
     this.guard = new Guard(this.node, {
-      ...{ id, address },
+      id,
+      address,
       initialVoters: (recovered) => initialVotersOf({ ...recovered, initialVoters }) ?? [],
       openStore: () => this.openStore(),
       others: () => others.all(),
@@ -248,7 +252,10 @@ export class HostedNode implements StartedNode {
     const cluster =
       this.options.cluster ??
       (await findCluster({
-        ...{ folder, contacts, stop$: this.node.stop$, tls: tls?.dial() },
+        folder,
+        contacts,
+        stop$: this.node.stop$,
+        tls: tls?.dial(),
         onNoAnswer: () => onEvent?.({ type: 'contactsUnreachable', contacts }),
       }));
     if (cluster === null) return null;
@@ -351,7 +358,10 @@ export class HostedNode implements StartedNode {
     );
     const accepted$ = new Subject<NodeId>();
     return websocketNetwork<Bytes, SnapshotFile>({
-      ...{ cluster: others.cluster, id, initialVoters, tls: this.security.tls },
+      cluster: others.cluster,
+      id,
+      initialVoters,
+      tls: this.security.tls,
       ...(maxSnapshotBytesPerSecond !== undefined && { maxSnapshotBytesPerSecond }),
       // Only the disk limits a state in a file.
       ...(this.machine.file && { maxSnapshotBytes: Number.MAX_SAFE_INTEGER }),

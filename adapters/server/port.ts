@@ -79,7 +79,9 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
       },
       unreadiness: () =>
         unreadinessOf({
-          ...{ id, leader: () => tracker.leader$.value, applied: () => node.appliedIndex },
+          id,
+          leader: () => tracker.leader$.value,
+          applied: () => node.appliedIndex,
           loaded: () => node.loaded,
           isVoter: () => tracker.current.config.voters.includes(id),
           committed: () => tracker.knownCommitIndex,

@@ -181,8 +181,14 @@ export function reply(
 ): AppendEntriesReply {
   const lastPosition = last;
   return {
-    ...{ type: 'appendEntriesReply', from, term, round, generation, priority },
-    ...{ refused, lastPosition },
+    type: 'appendEntriesReply',
+    from,
+    term,
+    round,
+    generation,
+    priority,
+    refused,
+    lastPosition,
   };
 }
 

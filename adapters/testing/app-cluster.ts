@@ -77,7 +77,10 @@ export class AppCluster<A extends App> extends MemoryCluster<LocalApp<A> & Membe
     const client = new Client({
       dial: (attempt, events) =>
         this.dial(ids[attempt % ids.length] ?? '', caller, events, scheduler),
-      ...{ scheduler, now: wallClockOf(this.time), random: () => 1, timeoutMs: commandTimeoutMs },
+      scheduler,
+      now: wallClockOf(this.time),
+      random: () => 1,
+      timeoutMs: commandTimeoutMs,
     });
     this.clients.add(client);
     const extended = (source$: Observable<unknown>): Observable<unknown> =>

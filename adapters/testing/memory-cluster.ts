@@ -108,12 +108,14 @@ export class MemoryCluster<Node extends Member> {
     const delayMs = writeMs[id];
     const place = [...this.disks.keys()].indexOf(id);
     return {
-      ...{ id, scheduler },
+      id,
+      scheduler,
       initialVoters: this.ids.includes(id) ? this.ids : [],
       store: memoryStore(disk, { scheduler, ...(delayMs && { writeMs: () => delayMs }) }),
       network: this.network.node(id),
       clock: clock({
-        ...{ scheduler, random: () => place / (place + 1) },
+        scheduler,
+        random: () => place / (place + 1),
         ...(electionTimeoutMs && { electionTimeoutMs }),
         ...(heartbeatMs && { heartbeatMs }),
       }),

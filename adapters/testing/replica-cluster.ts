@@ -72,7 +72,10 @@ export class ReplicaCluster<
     const options = { ...this.options, ...changed };
     const devices = this.devicesOf(id, options);
     const node = customReplica<State, Command, Result | Returned['result']>({
-      ...{ ...devices, ...options, id, scheduler: devices.scheduler },
+      ...devices,
+      ...options,
+      id,
+      scheduler: devices.scheduler,
     });
     this.nodes.set(id, node);
     return node;

@@ -143,7 +143,11 @@ export class ReplayedNode extends Node<number, null> {
     const { base } = log;
     const config = log.configAt(base.index);
     return {
-      ...{ id, generation, currentTerm, votedFor, entries: log.slice(base.index, issuedIndex) },
+      id,
+      generation,
+      currentTerm,
+      votedFor,
+      entries: log.slice(base.index, issuedIndex),
       snapshot: base.index === 0 ? null : { position: base, config, data: null },
       ...(lostPosition.index > 0 && { lostPosition }),
     };

@@ -79,12 +79,10 @@ function cellView(view: NodeView, index: number): TemplateResult {
   const digest = size === undefined ? entry.text.slice(0, 4) : `${size} B`;
   const write = entry.text.replace(' = ', '=');
   const texts = {
-    ...{
-      command: write.length > 7 ? `…${write.slice(-5)}` : write,
-      digest,
-      term: `term ${entry.term}`,
-      config: 'nodes',
-    },
+    command: write.length > 7 ? `…${write.slice(-5)}` : write,
+    digest,
+    term: `term ${entry.term}`,
+    config: 'nodes',
   };
   const title = {
     command: `${entry.text}, written in term ${entry.term}`,

@@ -136,8 +136,12 @@ function onKey(player: Player, event: KeyboardEvent): void {
   const move = (part: number) => () => player.moveTo(player.at + part * player.viewport().spanMs);
   const times = (): number[] => player.shownMessages.map(({ sentAt }) => sentAt);
   const actions: Readonly<Record<string, () => void>> = {
-    ...{ ArrowLeft: move(-0.01), ArrowRight: move(0.01), PageDown: move(-0.1), PageUp: move(0.1) },
-    ...{ Home: move(-Infinity), End: move(Infinity) },
+    ArrowLeft: move(-0.01),
+    ArrowRight: move(0.01),
+    PageDown: move(-0.1),
+    PageUp: move(0.1),
+    Home: move(-Infinity),
+    End: move(Infinity),
     ArrowDown: () => player.step(-1, times()),
     ArrowUp: () => player.step(1, times()),
     ' ': () => player.play(),

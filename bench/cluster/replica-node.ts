@@ -14,8 +14,13 @@ import { isEnabledPeriod, periodAt } from './periods.js';
 const text = { type: 'string', default: '' } as const;
 const { values } = parseArgs({
   options: {
-    ...{ id: text, data: text, listen: text, peers: text },
-    ...{ records: text, subscribers: text, selectors: text },
+    id: text,
+    data: text,
+    listen: text,
+    peers: text,
+    records: text,
+    subscribers: text,
+    selectors: text,
   },
 });
 

@@ -114,7 +114,11 @@ function rowOfPeriods(
   const variance = mean((each) => (each.on - each.off - (on - off)) ** 2);
   const perSecond = 1000 / periodMs;
   return {
-    ...{ part, case: name, unit: 'perSecond', value: on * perSecond, ratio: on / off },
+    part,
+    case: name,
+    unit: 'perSecond',
+    value: on * perSecond,
+    ratio: on / off,
     baseline: { name: 'off', value: off * perSecond },
     ...(least !== null && { aim: { of: 'ratio', least } }),
     more: { 'standard error, %': (100 * Math.sqrt(variance / periods.length)) / off },

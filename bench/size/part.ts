@@ -90,7 +90,10 @@ async function measure(
   const [catchUpMs] = await repeatDuring(cluster.restart('empty'), writeOneSecond);
   const elections = (await cluster.term()) - term;
   return {
-    ...{ part: 'size', case: name, unit: 'ms', value: p99Ms },
+    part: 'size',
+    case: name,
+    unit: 'ms',
+    value: p99Ms,
     more: { ...more, 'restart s': restartMs / 1000, 'catch-up s': catchUpMs / 1000, elections },
   };
 }

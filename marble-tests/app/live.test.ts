@@ -151,7 +151,10 @@ describe('a client', () => {
     const scheduler = new Time();
     const [sockets, sent]: [SocketEvents[], string[]] = [[], []];
     const client = new Client({
-      ...{ scheduler, now: () => scheduler.now(), random: () => 1, timeoutMs: 30_000 },
+      scheduler,
+      now: () => scheduler.now(),
+      random: () => 1,
+      timeoutMs: 30_000,
       dial: (attempt, events) => {
         sockets[attempt] = events;
         return { send: (text) => sent.push(text.replace(/,"withinMs":\d+/, '')), close: noop };

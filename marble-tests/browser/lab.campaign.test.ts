@@ -251,7 +251,9 @@ describe('the files of a real cluster', () => {
     const chooser = page.waitForEvent('filechooser');
     await button(page, 'Open recordings').click();
     const files = [...cluster.recordings].map(([name, lines]) => ({
-      ...{ name, mimeType: '', buffer: Buffer.from(lines.join('\n')) },
+      name,
+      mimeType: '',
+      buffer: Buffer.from(lines.join('\n')),
     }));
     await (await chooser).setFiles(files);
     const sentence = page.locator('.story').getByText(`${leader} leads term 1`);

@@ -216,7 +216,10 @@ export class ChaosCluster {
 
   private member(id: string, port: number, membership: MemberOptions['membership']): Member {
     const options: MemberOptions = {
-      ...{ id, membership, program: this.program, snapshotEvery: this.snapshotEvery },
+      id,
+      membership,
+      program: this.program,
+      snapshotEvery: this.snapshotEvery,
       links: this.hostOf(id),
       reducerVersion: () => this.reducerVersion,
       folder: join(this.folder, id),

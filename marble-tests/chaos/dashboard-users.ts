@@ -216,7 +216,9 @@ class DashboardUser {
     const haveMembersChanged = (): boolean =>
       !followsMembers && String(cluster.addresses) !== first;
     await keepOpen(connectionOf(page, floods), {
-      ...{ random, disconnectAfterMs, pauseMs },
+      random,
+      disconnectAfterMs,
+      pauseMs,
       staysConnected: () => this.staysConnected,
       mustDisconnect: () => this.isStopped || haveMembersChanged(),
     });

@@ -11,7 +11,13 @@ import { toCheckable, HistoryFile } from './history-file.js';
 afterEach(cleanUp);
 
 const written = {
-  ...{ client: 1, op: 'put', key: 'x', value: 'a', call: 1, return: 2, outcome: 'ok' },
+  client: 1,
+  op: 'put',
+  key: 'x',
+  value: 'a',
+  call: 1,
+  return: 2,
+  outcome: 'ok',
 } as const satisfies Operation;
 
 const found: Operation = { client: 2, op: 'get', key: 'x', call: 3, return: 4, outcome: 'ok' };

@@ -4,10 +4,22 @@ import type { Operation } from '../../adapters/testing/linearizability/history.j
 import { checkStaleReads } from './stale-reads.js';
 
 const put: Operation = {
-  ...{ client: 1, op: 'put', key: 'x', value: 'a', call: 10, return: 20, outcome: 'ok' },
+  client: 1,
+  op: 'put',
+  key: 'x',
+  value: 'a',
+  call: 10,
+  return: 20,
+  outcome: 'ok',
 };
 const read: Operation = {
-  ...{ client: 2, op: 'get', key: 'x', call: 30, return: 40, outcome: 'ok', result: 'a' },
+  client: 2,
+  op: 'get',
+  key: 'x',
+  call: 30,
+  return: 40,
+  outcome: 'ok',
+  result: 'a',
 };
 const fault = [expect.stringMatching(/^a stale read of a value that was not written: /)];
 

@@ -54,7 +54,8 @@ export const watchBySocket: OpenWatch = ({ nodes, key, isPrefix, from, onEvent, 
   const address = nodes[0] ?? '';
   const protocol = nodeProtocol();
   const socket = new WebSocket(`ws://${address}${clientPath}`, protocol.name, {
-    ...{ perMessageDeflate: false, handshakeTimeout: 1500 },
+    perMessageDeflate: false,
+    handshakeTimeout: 1500,
     maxPayload: protocol.maxFrameBytes,
   });
   const send = (frames: readonly Uint8Array[]): void => frames.forEach((each) => socket.send(each));

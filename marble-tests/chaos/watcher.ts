@@ -80,7 +80,9 @@ export class Watcher {
     const connection = openWatch({ key, isPrefix, nodes, from: this.next, onEvent, onViolation });
     const haveNodesChanged = (): boolean => String(this.options.nodes()) !== String(all);
     await keepOpen(connection, {
-      ...{ random, disconnectAfterMs, pauseMs },
+      random,
+      disconnectAfterMs,
+      pauseMs,
       staysConnected: () => this.staysConnected,
       mustDisconnect: () => this.isStopped || haveNodesChanged(),
     });

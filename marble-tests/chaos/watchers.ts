@@ -62,7 +62,11 @@ export class Watchers {
     this.watchers = all.map(
       ([name, openWatch, scope, pattern, from], at) =>
         new Watcher({
-          ...{ name, openWatch, ...scope, ...pattern, random: new Random(seed + 2000 + at) },
+          name,
+          openWatch,
+          ...scope,
+          ...pattern,
+          random: new Random(seed + 2000 + at),
           from: from === 'always 1' ? 1 : from,
           restartsAtFrom: from === 'always 1',
           nodes: () => cluster.addresses,

@@ -92,11 +92,9 @@ describe('a client', () => {
 
   it('reports for each node why it did not answer', async () => {
     expect(await ask(put, { a: 'down', b: 'down' })).toEqual({
-      ...{
-        type: 'refused',
-        reason: 'unreachable',
-        text: expect.stringMatching(/^a: no connection.*; b: no connection/) as string,
-      },
+      type: 'refused',
+      reason: 'unreachable',
+      text: expect.stringMatching(/^a: no connection.*; b: no connection/) as string,
     });
   });
 
@@ -114,10 +112,13 @@ describe('a client', () => {
   it('ends at the timeout: the outcome of a write is unknown', async () => {
     const late = 'the node does not respond';
     expect(await ask(put, { a: 'hangs', b: 'hangs' })).toEqual({
-      ...{ type: 'unknown', text: `a: ${late}` },
+      type: 'unknown',
+      text: `a: ${late}`,
     });
     expect(await ask(get, { a: 'hangs', b: 'hangs' })).toMatchObject({
-      ...{ type: 'refused', reason: 'unreachable', text: `a: ${late}; b: no answer in time` },
+      type: 'refused',
+      reason: 'unreachable',
+      text: `a: ${late}; b: no answer in time`,
     });
   });
 
@@ -125,7 +126,8 @@ describe('a client', () => {
     const value = new Uint8Array(maxValueBytes + 1);
     const command = { type: 'put', key, value, condition: null } as const;
     expect(await ask({ type: 'command', command }, { a: applies })).toMatchObject({
-      ...{ type: 'refused', reason: 'tooLarge' },
+      type: 'refused',
+      reason: 'tooLarge',
     });
     expect(contacted).toEqual([]);
   });

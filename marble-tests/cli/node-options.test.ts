@@ -67,9 +67,13 @@ describe('a node', () => {
 
   it('belongs to the cluster of itself and its peers', () => {
     expect(nodeOptions(flags)).toEqual({
-      ...{ id: 'a', cluster: 'a,b,c', folder: resolve('d'), listen: '127.0.0.1:1' },
+      id: 'a',
+      cluster: 'a,b,c',
+      folder: resolve('d'),
+      listen: '127.0.0.1:1',
       nodes: { a: '127.0.0.1:1', b: 'h:2', c: 'h:3' },
-      ...{ origins: [], hosts: [] },
+      origins: [],
+      hosts: [],
     });
   });
 
@@ -154,7 +158,9 @@ describe('a node that joins', () => {
 
   it('gets the name of the cluster from its contacts or its folder', () => {
     expect(nodeOptions(flags)).toMatchObject({
-      ...{ cluster: null, contacts: ['127.0.0.1:1'], nodes: { n4: '127.0.0.1:4' } },
+      cluster: null,
+      contacts: ['127.0.0.1:1'],
+      nodes: { n4: '127.0.0.1:4' },
     });
     expect(nodeOptions({ ...flags, cluster: 'x' }).cluster).toBe('x');
     expect(() => nodeOptions({ ...flags, cluster: '' })).toThrow('--cluster');
@@ -168,8 +174,11 @@ describe('a node that joins', () => {
 
 describe('nodes with numbered host names', () => {
   const flags = {
-    ...({ data: 'd', listen: '0.0.0.0:7101', insecure: true } as const),
-    ...{ discover: 'kv', expect: 2 },
+    data: 'd',
+    listen: '0.0.0.0:7101',
+    insecure: true as const,
+    discover: 'kv',
+    expect: 2,
   };
   const nodes = { 'db-0': 'db-0.kv:7101', 'db-1': 'db-1.kv:7101' };
 

@@ -11,7 +11,8 @@ import { paintFor, printable, table } from '../../adapters/codec/text.js';
 const key = Buffer.from('color');
 const value = new Uint8Array([0, 255]);
 const put = (condition: Condition = null): KeyRequest => ({
-  ...{ type: 'command', command: { type: 'put', key, value, condition } },
+  type: 'command',
+  command: { type: 'put', key, value, condition },
 });
 
 describe('an answer', () => {
@@ -28,7 +29,9 @@ describe('an answer', () => {
     ],
   ])('%j has an exit code and a message', (answer, exitCode, text) => {
     expect(keyOutcome(put(value), answer)).toEqual({
-      ...{ exitCode, text, value: answer.type === 'value' ? value : null },
+      exitCode,
+      text,
+      value: answer.type === 'value' ? value : null,
     });
   });
 

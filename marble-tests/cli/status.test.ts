@@ -18,11 +18,25 @@ async function node(status: Partial<NodeStatus>): Promise<string> {
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const full: NodeStatus = {
-    ...{ id: 'n1', cluster: 'x', address, pid: 1, role: 'follower', term: 1, leader: null },
-    ...{ commit: 0, applied: 0, keys: 0, members: {}, voters: [], nonVoters: [], ...status },
+    id: 'n1',
+    cluster: 'x',
+    address,
+    pid: 1,
+    role: 'follower',
+    term: 1,
+    leader: null,
+    commit: 0,
+    applied: 0,
+    keys: 0,
+    members: {},
+    voters: [],
+    nonVoters: [],
+    ...status,
   };
   const subscription = rpcServer(server, {
-    ...{ cluster: () => 'x', refusePage: () => null, protocol: nodeProtocol() },
+    cluster: () => 'x',
+    refusePage: () => null,
+    protocol: nodeProtocol(),
     answer: (_, __, onAnswer) => onAnswer({ type: 'status', status: full }),
   }).subscribe();
   open.push([server, subscription]);

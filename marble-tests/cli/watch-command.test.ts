@@ -6,7 +6,9 @@ import { linesOf } from '../../adapters/cli/watch-command.js';
 const key = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
 
 const piece = (isLast: boolean, ...names: string[]): WatchAnswer => ({
-  ...{ type: 'current', index: 7, isLast },
+  type: 'current',
+  index: 7,
+  isLast,
   values: names.map((name) => ({ key: key(name), value: key('v') })),
 });
 

@@ -78,8 +78,12 @@ it('connects a client with a certificate', async () => {
   await makeCertificates(folder, { peers: `a=${address}`, client: ['web=write'], days: 1 });
   const reducer = (sum: number, by: number) => ({ state: sum + by, result: sum + by });
   const counter = replica({
-    ...{ id: 'a', nodes: { a: address }, folder: join(folder, 'data'), certs: join(folder, 'a') },
-    ...{ reducer, initialState: 40 },
+    id: 'a',
+    nodes: { a: address },
+    folder: join(folder, 'data'),
+    certs: join(folder, 'a'),
+    reducer,
+    initialState: 40,
   });
   const { dispatch, close } = secureClient([address], join(folder, 'web'));
   expect(await dispatch(2)).toBe(42);

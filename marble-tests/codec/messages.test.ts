@@ -91,7 +91,10 @@ function decoded(bytes: Uint8Array, by: Codec<Message> = codec): unknown {
 
 const samples: Message<Uint8Array>[] = [
   {
-    ...{ type: 'requestVoteCall', from: 'a', term: 3, isTransfer: true },
+    type: 'requestVoteCall',
+    from: 'a',
+    term: 3,
+    isTransfer: true,
     lastPosition: { term: 2, index: 9 },
   },
   { type: 'timeoutNow', from: 'a', term: 3 },

@@ -34,10 +34,18 @@ function cluster(program = withClass) {
   const onWarning = vi.fn();
   const start = (id: string, disk = new MemoryDisk<Bytes, Bytes>()) => {
     const node = bareReplica({
-      ...{ ...program(), ...common, id, initialVoters: id === 'a' ? ['a'] : [], onWarning },
-      ...{ store: memoryStore(disk), network: network.node(id) },
+      ...program(),
+      ...common,
+      id,
+      initialVoters: id === 'a' ? ['a'] : [],
+      onWarning,
+      store: memoryStore(disk),
+      network: network.node(id),
       connect: async (address) => ({
-        ...{ address, isOpen: true, answers: () => NEVER, close: vi.fn() },
+        address,
+        isOpen: true,
+        answers: () => NEVER,
+        close: vi.fn(),
         ask: async (request) => {
           const answer = await nodes.get(address)?.requests.answer(request, true);
           carried.push(request, answer);

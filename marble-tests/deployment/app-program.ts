@@ -7,7 +7,11 @@ import { Account, boardGroup, boardTables } from './board-program.js';
 /** `id` names a call, and `ticket` one run of its command. */
 const Entry = z.object({
   kind: z.enum(['hold', 'free', 'expire', 'work']),
-  ...{ id: z.string(), ticket: z.string(), seat: z.string(), owner: z.string(), at: z.number() },
+  id: z.string(),
+  ticket: z.string(),
+  seat: z.string(),
+  owner: z.string(),
+  at: z.number(),
   /** What the new program has read from its fields of the card. Null: the old program ran. */
   stamps: z.array(z.number()).nullable(),
 });

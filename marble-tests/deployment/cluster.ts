@@ -180,7 +180,12 @@ export class Cluster {
     });
     this.system.after(member.process, 0, () => {
       const options: StartOptions = {
-        ...{ id, nodes, priority, cluster: this.name, folder: folderPath, insecure: true },
+        id,
+        nodes,
+        priority,
+        cluster: this.name,
+        folder: folderPath,
+        insecure: true,
         ...(member.joins && { initialVoters: [] }),
         onWarning: (text) => {
           member.warnings.push(text);

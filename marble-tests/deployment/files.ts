@@ -41,9 +41,17 @@ type Options = { encoding?: BufferEncoding; flag?: string; force?: true; recursi
 type Call = (...values: unknown[]) => unknown;
 
 const callTypes: Readonly<Record<string, FileCall['type']>> = {
-  ...{ open: 'open', read: 'read', readFile: 'read', fsync: 'sync', fdatasync: 'sync' },
-  ...{ write: 'write', writeFile: 'write', ftruncate: 'write' },
-  ...{ rename: 'rename', rm: 'remove', unlink: 'remove' },
+  open: 'open',
+  read: 'read',
+  readFile: 'read',
+  fsync: 'sync',
+  fdatasync: 'sync',
+  write: 'write',
+  writeFile: 'write',
+  ftruncate: 'write',
+  rename: 'rename',
+  rm: 'remove',
+  unlink: 'remove',
 };
 
 export class Files {
@@ -193,9 +201,13 @@ export class Files {
     const { mtimeMs } = entry;
     const isFile = entry instanceof File;
     return {
-      ...{ ino: this.system.current.folder.inode, size: isFile ? entry.bytes.length : 0 },
-      ...{ mtimeMs, mtime: new Date(mtimeMs), birthtimeMs: 0 },
-      ...{ isFile: () => isFile, isDirectory: () => !isFile },
+      ino: this.system.current.folder.inode,
+      size: isFile ? entry.bytes.length : 0,
+      mtimeMs,
+      mtime: new Date(mtimeMs),
+      birthtimeMs: 0,
+      isFile: () => isFile,
+      isDirectory: () => !isFile,
     };
   }
 
@@ -206,7 +218,9 @@ export class Files {
     if (has(constants.O_CREAT, /[aw]/) && isNew) this.add(path, new File());
     if (has(constants.O_TRUNC, /w/)) this.file(path).truncate(0);
     this.descriptors.set((this.nextDescriptor += 1), {
-      ...{ entry: this.entry(path), path, syncsWrites: has(constants.O_DSYNC, /s/) },
+      entry: this.entry(path),
+      path,
+      syncsWrites: has(constants.O_DSYNC, /s/),
       position: has(constants.O_APPEND, /a/) ? this.file(path).bytes.length : 0,
     });
     return this.nextDescriptor;
@@ -224,9 +238,15 @@ export class Files {
         return result;
       };
     return {
-      ...{ fd, sync: method('fsync'), datasync: method('fsync'), stat: method('stat') },
-      ...{ truncate: method('ftruncate'), utimes: method('utimes'), chmod: method('chmod') },
-      ...{ readFile: method('readFile'), writeFile: method('writeFile') },
+      fd,
+      sync: method('fsync'),
+      datasync: method('fsync'),
+      stat: method('stat'),
+      truncate: method('ftruncate'),
+      utimes: method('utimes'),
+      chmod: method('chmod'),
+      readFile: method('readFile'),
+      writeFile: method('writeFile'),
       close: () => pending.then(() => this.call('close', path, fd)),
       read: async (...values: unknown[]) => ({ bytesRead: await method('read')(...values) }),
       write: async (...values: unknown[]) => {

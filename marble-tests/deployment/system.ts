@@ -56,7 +56,9 @@ export class System {
       setTimeout: (work: () => void, ms = 0) => this.timer(work, Math.max(ms, 1), false),
       setInterval: (work: () => void, ms = 0) => this.timer(work, Math.max(ms, 1), true),
       setImmediate: (work: () => void) => this.timer(work, 0.01, false, 'immediates'),
-      ...{ clearTimeout: clear, clearInterval: clear, clearImmediate: clear },
+      clearTimeout: clear,
+      clearInterval: clear,
+      clearImmediate: clear,
     });
     this.replace(timers, {
       setTimeout: (ms: number) => this.delay(ms),

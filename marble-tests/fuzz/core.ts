@@ -27,7 +27,11 @@ function follower(): Core {
   const node = new Node<Bytes, Bytes>({ id: 'a', currentTerm: 4, entries, sizeOf: () => 1 });
   settle(node);
   node.receive({
-    ...{ type: 'appendEntriesCall', from: 'b', term: 4, round: 1, commitIndex: 5 },
+    type: 'appendEntriesCall',
+    from: 'b',
+    term: 4,
+    round: 1,
+    commitIndex: 5,
     entries: {
       ...entries,
       prevPosition: { term: 3, index: 7 },

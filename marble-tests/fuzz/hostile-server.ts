@@ -23,8 +23,19 @@ const escape = '\x1b[2J';
 const address = '127.0.0.1:1';
 
 const status: NodeStatus = {
-  ...{ id: 'a', cluster: 'x', address, pid: 1, role: 'leader', term: 1, leader: 'a', keys: 1 },
-  ...{ commit: index, applied: index, members: { a: address }, voters: ['a'], nonVoters: [] },
+  id: 'a',
+  cluster: 'x',
+  address,
+  pid: 1,
+  role: 'leader',
+  term: 1,
+  leader: 'a',
+  keys: 1,
+  commit: index,
+  applied: index,
+  members: { a: address },
+  voters: ['a'],
+  nonVoters: [],
 };
 
 export const correctState = 'correct';

@@ -46,7 +46,9 @@ class FakeNode {
       socket.on('close', () => (this.open -= 1));
     });
     this.serving = rpcServer(this.server, {
-      ...{ cluster: () => 'x', protocol: nodeProtocol(), refusePage: () => null },
+      cluster: () => 'x',
+      protocol: nodeProtocol(),
+      refusePage: () => null,
       answer: (request, _, onAnswer) => void this.answer(request).then(onAnswer),
       watch: (request, signal) => {
         if (request.type !== 'subscribe') return null;
@@ -80,8 +82,19 @@ class FakeNode {
 }
 
 const statusOf = ({ id, address }: FakeNode) => ({
-  ...{ id, cluster: 'x', address, pid: 1, role: 'follower' as const, term: 1, leader },
-  ...{ commit: 0, applied: 0, keys: 0, members: {}, voters: [], nonVoters: [] },
+  id,
+  cluster: 'x',
+  address,
+  pid: 1,
+  role: 'follower' as const,
+  term: 1,
+  leader,
+  commit: 0,
+  applied: 0,
+  keys: 0,
+  members: {},
+  voters: [],
+  nonVoters: [],
 });
 
 async function* sendAll(
@@ -245,7 +258,8 @@ const after = (ms: number): Promise<number> =>
 describe('a watch', () => {
   const key = textCodec.encode('color');
   const changes = (index: number, text: string | null): WatchAnswer => ({
-    ...{ type: 'changes', index },
+    type: 'changes',
+    index,
     changes: [{ key, value: text === null ? null : textCodec.encode(text) }],
   });
 
@@ -279,7 +293,10 @@ describe('a watch', () => {
     nodes[0]?.events.push({ type: 'current', index: 9, isLast: true, values });
     const event = await firstValueFrom(come().watch$({ prefix: 'co' }, { from: 2 }));
     expect(event).toEqual({
-      ...{ type: 'current', index: 9, isLast: true, values: [{ key: 'color', value: 'blue' }] },
+      type: 'current',
+      index: 9,
+      isLast: true,
+      values: [{ key: 'color', value: 'blue' }],
     });
     expect(nodes[0]?.requests).toMatchObject([{ isPrefix: true, from: 2 }]);
   });
@@ -291,7 +308,9 @@ describe('a watch', () => {
     close();
     expect(await all).toEqual([]);
     nodes[0]?.events.push({
-      ...{ type: 'changes', index: 1, changes: [{ key: Uint8Array.of(255), value: null }] },
+      type: 'changes',
+      index: 1,
+      changes: [{ key: Uint8Array.of(255), value: null }],
     });
     await expect(firstValueFrom(come().watch$({ prefix: '' }))).rejects.toThrow(DecodeError);
     const tooLong = 'k'.repeat(maxKeyBytes + 1);

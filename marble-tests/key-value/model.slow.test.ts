@@ -84,7 +84,8 @@ it.each([seed, ...inCampaign(seed + 1, seed + 2)])(
         { prefix: 'a', end: anyKey() },
       );
     const anyPut = () => ({
-      ...{ put: anyKey(), value: anyValue() },
+      put: anyKey(),
+      value: anyValue(),
       ...pick<PutOptions>(
         {},
         { ttlMs: (pick(1, 2, 3) * leaseMs) / 2 },

@@ -56,9 +56,19 @@ const requests = fc.oneof(
 );
 
 const status = {
-  ...{ id: 'n1', cluster: 'n1,n2', address: '127.0.0.1:7101', pid: 12, role: 'leader' as const },
-  ...{ term: 3, leader: 'n1', commit: 8, applied: 7, keys: 2, members: { n1: '127.0.0.1:7101' } },
-  ...{ voters: ['n1'], nonVoters: ['n2'] },
+  id: 'n1',
+  cluster: 'n1,n2',
+  address: '127.0.0.1:7101',
+  pid: 12,
+  role: 'leader' as const,
+  term: 3,
+  leader: 'n1',
+  commit: 8,
+  applied: 7,
+  keys: 2,
+  members: { n1: '127.0.0.1:7101' },
+  voters: ['n1'],
+  nonVoters: ['n2'],
 };
 
 const someChanges = [
@@ -172,7 +182,10 @@ describe('a frame', () => {
       { type: 'timeoutNow', ...from },
       { type: 'requestVoteReply', ...from, voteGranted: true },
       {
-        ...{ type: 'appendEntriesCall', ...from, round: 1, commitIndex: 1 },
+        type: 'appendEntriesCall',
+        ...from,
+        round: 1,
+        commitIndex: 1,
         entries: emptyEntries(lastPosition),
       },
       { type: 'removalNotice', ...from, position: lastPosition },
@@ -234,7 +247,9 @@ describe('an invalid frame', () => {
           }
         }
         expect(decodeRequest(valid)).toEqual({
-          ...{ id: 1, forwarded: false, request: { type: 'status' } },
+          id: 1,
+          forwarded: false,
+          request: { type: 'status' },
         });
       }),
       { numRuns: 2000 },

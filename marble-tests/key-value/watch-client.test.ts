@@ -18,7 +18,9 @@ import { linesOf } from '../../adapters/cli/watch-command.js';
 const key = new Uint8Array(Buffer.from('color'));
 const value = new Uint8Array(Buffer.from('blue'));
 const changes = (index: number): WatchAnswer => ({
-  ...{ type: 'changes', index, changes: [{ key, value }] },
+  type: 'changes',
+  index,
+  changes: [{ key, value }],
 });
 
 /** Connections that send these answers and are then lost, except for the last one. */
@@ -149,7 +151,10 @@ describe('a line', () => {
 
   it('reports once that older changes were compacted', () => {
     const piece: WatchAnswer = {
-      ...{ type: 'current', index: 7, isLast: false, values: [{ key, value }] },
+      type: 'current',
+      index: 7,
+      isLast: false,
+      values: [{ key, value }],
     };
     expect(linesOf(piece, false, true)).toEqual([
       expect.stringContaining('7 older changes were compacted'),

@@ -42,9 +42,12 @@ describe('a run', () => {
       const broken: Run = lab(
         { seed, nodes: 5, until: 4000, broken: [rule] },
         {
-          ...{ 1000: write('n1', 'x', 1), 1200: cut('n1 n2 | n3 n4 n5') },
-          ...{ 1300: [write('n1', 'x', 2), write('n4', 'x', 3)], 2500: write('n5', 'x', 4) },
-          ...{ 3000: [read('n1', 'x'), read('n2', 'x')], 3500: read('n4', 'x') },
+          1000: write('n1', 'x', 1),
+          1200: cut('n1 n2 | n3 n4 n5'),
+          1300: [write('n1', 'x', 2), write('n4', 'x', 3)],
+          2500: write('n5', 'x', 4),
+          3000: [read('n1', 'x'), read('n2', 'x')],
+          3500: read('n4', 'x'),
         },
       );
       const { pass, message } = labMatchers[matcher](broken);

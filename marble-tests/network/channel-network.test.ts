@@ -35,7 +35,11 @@ afterEach(() => {
 
 const adapterOf = (id: NodeId, channels: Observable<PeerChannel>, options: Options = {}) =>
   channelNetwork({
-    ...{ cluster: 'ours', id, channels, commands: byteCodec, snapshots: byteCodec },
+    cluster: 'ours',
+    id,
+    channels,
+    commands: byteCodec,
+    snapshots: byteCodec,
     ...options,
   });
 

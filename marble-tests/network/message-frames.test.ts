@@ -97,11 +97,13 @@ async function openPair(sizeOf?: () => number): Promise<(id: string) => Member> 
     const { recovered, storage } = memoryStore<readonly string[], number>();
     const error$ = new Subject<unknown>();
     const network = websocketNetwork({
-      ...{ cluster: 'x', id, peers: address, sockets: acceptPeers(server), maxFrameBytes: 1000 },
-      ...{
-        commands: valueCodec<readonly string[]>(),
-        snapshots: encodedSnapshots(valueCodec<number>()),
-      },
+      cluster: 'x',
+      id,
+      peers: address,
+      sockets: acceptPeers(server),
+      maxFrameBytes: 1000,
+      commands: valueCodec<readonly string[]>(),
+      snapshots: encodedSnapshots(valueCodec<number>()),
     });
     const adapters = { clock: clock(), storage, network, stateMachine: texts.adapter };
     // All entries of a turn are one message.

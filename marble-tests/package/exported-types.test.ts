@@ -181,8 +181,19 @@ export const store = new KeyValueCluster().node('a');
 `;
 
 const modules = {
-  ...{ library, reducers, model, login, server, page, hooks },
-  ...{ replica, client, room, keyValue, keyValueNode, fixtures },
+  library,
+  reducers,
+  model,
+  login,
+  server,
+  page,
+  hooks,
+  replica,
+  client,
+  room,
+  keyValue,
+  keyValueNode,
+  fixtures,
 };
 
 const folder = mkdtempSync(join(tmpdir(), 'rxraft-exported-'));

@@ -73,6 +73,7 @@ describe('lint refuses everywhere', () => {
     ['a default export', 'export default 1;', 'no-restricted-syntax'],
     ['export *', "export * from 'rxjs';", 'no-restricted-syntax'],
     ['an enum', "export enum Role { Leader = 'leader' }", 'no-restricted-syntax'],
+    ['a packed literal', 'export const a = { b: 1, ...{ c: 2, d: 3 } };', 'no-restricted-syntax'],
     [
       'a non-null assertion',
       'export const first = (list: number[]): number => list[0]!;',

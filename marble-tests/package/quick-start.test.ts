@@ -26,7 +26,10 @@ const [start = '', commands = '', install = ''] = blocks('sh').map((text) => tex
 
 const env = {
   ...process.env,
-  ...{ NO_COLOR: '1', RXRAFT_NODES: '', npm_config_audit: 'false', npm_config_fund: 'false' },
+  NO_COLOR: '1',
+  RXRAFT_NODES: '',
+  npm_config_audit: 'false',
+  npm_config_fund: 'false',
   npm_config_prefer_offline: 'true',
   npm_config_ignore_scripts: String(!isCampaign),
 };

@@ -15,7 +15,9 @@ import { marbles } from '../marbles.js';
 const start = (ids: readonly string[]) =>
   new ReplicaCluster({
     ...jobs,
-    ...{ ids, electionTimeoutMs: { minimum: 4, jitter: 8 }, heartbeatMs: 2 },
+    ids,
+    electionTimeoutMs: { minimum: 4, jitter: 8 },
+    heartbeatMs: 2,
   });
 
 const show = (firing: number): Observable<string> => of(`${firing}`);

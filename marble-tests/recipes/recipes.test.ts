@@ -288,7 +288,8 @@ describe('effects', () => {
 
   it('have a limit', () => {
     const due = Array.from({ length: maxDue }, () => ({
-      ...{ at: { term: 1, index: 1, offset: 0 }, command: 'ship' },
+      at: { term: 1, index: 1, offset: 0 },
+      command: 'ship',
     }));
     const at = { term: 1, index: 2, offset: 0 };
     const ship = () => shop.reducer({ state: [], due }, { type: 'do', command: 'ship' }, at);

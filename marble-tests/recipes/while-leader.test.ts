@@ -17,14 +17,21 @@ describe('whileLeader', () => {
       const status = (role: string, term: number) => ({ role, term }) as ReplicaStatus;
       // A repeated status does not restart the work.
       const status$ = m.hot('f-l--l-f--m----', {
-        ...{ f: status('follower', 1), l: status('leader', 2), m: status('leader', 7) },
+        f: status('follower', 1),
+        l: status('leader', 2),
+        m: status('leader', 7),
       });
       const work = ({ term }: { readonly term: number }) =>
         m.cold('a-b-c-d-e-f').pipe(map((each) => `${term}${each}`));
       const node = { status$, read: () => of(true), scheduler: m.scheduler };
       const led$ = whileLeader(node as unknown as Parameters<typeof whileLeader>[0], work);
       m.expect(led$, '^--------------!').toBeObservable('--a-b-c---g-h-i', {
-        ...{ a: '2a', b: '2b', c: '2c', g: '7a', h: '7b', i: '7c' },
+        a: '2a',
+        b: '2b',
+        c: '2c',
+        g: '7a',
+        h: '7b',
+        i: '7c',
       });
     }),
   );

@@ -29,7 +29,8 @@ import { freeAddresses } from '../free-addresses.js';
 type Answer = NodeAnswer | Failure;
 
 const result = (value: unknown): NodeAnswer => ({
-  ...{ type: 'result', result: valueCodec().encode(value) },
+  type: 'result',
+  result: valueCodec().encode(value),
 });
 
 /** A node with scripted answers. 'hang': it does not answer. 'cut': it closes its connections. */
@@ -45,7 +46,8 @@ class FakeNode {
     const [host = '', port = ''] = this.address.split(':');
     this.server = createServer();
     this.serving = rpcServer(this.server, {
-      ...{ cluster: () => 'x', refusePage: () => null },
+      cluster: () => 'x',
+      refusePage: () => null,
       protocol: nodeProtocol(),
       answer: (request, _, onAnswer) => void this.answer(request).then(onAnswer),
     }).subscribe();

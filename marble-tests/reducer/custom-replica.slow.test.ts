@@ -134,7 +134,10 @@ describe('dispatch', () => {
   it('is not repeated after it was forwarded', async () => {
     start({
       connect: async (to) => ({
-        ...{ address: to, isOpen: true, answers: () => NEVER, close: () => undefined },
+        address: to,
+        isOpen: true,
+        answers: () => NEVER,
+        close: () => undefined,
         ask: async (request) => {
           await cluster.node(to).requests.answer(request, true);
           throw new Error('gone');
@@ -481,7 +484,9 @@ describe('its streams', () => {
 it('a state may be longer than a command', async () => {
   start();
   const node = customReplica<Uint8Array, number, null>({
-    ...{ id: 'a', initialVoters: ['a'], snapshotEvery: { entries: 1 } },
+    id: 'a',
+    initialVoters: ['a'],
+    snapshotEvery: { entries: 1 },
     reducer: (_, bytes) => ({ state: new Uint8Array(bytes), result: null }),
     initialState: new Uint8Array(0),
     network: memoryNetwork<Uint8Array, Uint8Array>().node('a'),
@@ -495,7 +500,9 @@ it('a state may be longer than a command', async () => {
 it('a state may be an object with many keys', async () => {
   start();
   const node = customReplica<Readonly<Record<string, number>>, number, null>({
-    ...{ id: 'a', initialVoters: ['a'], snapshotEvery: { entries: 1 } },
+    id: 'a',
+    initialVoters: ['a'],
+    snapshotEvery: { entries: 1 },
     reducer: (_, count) => ({
       state: Object.fromEntries(Array.from({ length: count }, (__, at) => [`key ${at}`, at])),
       result: null,
@@ -514,7 +521,9 @@ it('a state may contain commands with the maximum depth', async () => {
   let deep: unknown = 1;
   for (let depth = 0; depth < 63; depth += 1) deep = [deep];
   const node = customReplica<{ readonly kept: readonly unknown[] }, unknown, null>({
-    ...{ id: 'a', initialVoters: ['a'], snapshotEvery: { entries: 1 } },
+    id: 'a',
+    initialVoters: ['a'],
+    snapshotEvery: { entries: 1 },
     reducer: ({ kept }, command) => ({ state: { kept: [...kept, command] }, result: null }),
     initialState: { kept: [] },
     network: memoryNetwork<Uint8Array, Uint8Array>().node('a'),
@@ -530,7 +539,9 @@ it('a state that can not be saved is reported, but does not end the node (H12)',
   const disk = new MemoryDisk<Uint8Array, Uint8Array>();
   const run = () =>
     customReplica<string, string, string>({
-      ...{ id: 'a', initialVoters: ['a'], snapshotEvery: { entries: 2 } },
+      id: 'a',
+      initialVoters: ['a'],
+      snapshotEvery: { entries: 2 },
       // It may cut a character in half.
       reducer: (text, more) => ({ state: (text + more).slice(-3), result: 'added' }),
       initialState: '',
@@ -591,7 +602,10 @@ describe('a node that ends with an error', () => {
     const disk = new Error('the disk is gone');
     const store = memoryStore<Uint8Array, Uint8Array>();
     const node = customReplica({
-      ...{ id: 'a', initialVoters: ['a'], reducer, initialState: [] as List },
+      id: 'a',
+      initialVoters: ['a'],
+      reducer,
+      initialState: [] as List,
       network: memoryNetwork<Uint8Array, Uint8Array>().node('a'),
       store: { ...store, storage: () => throwError(() => disk) },
     });
@@ -612,7 +626,10 @@ describe('a node that ends with an error', () => {
     start();
     const locked = new Error('locked');
     const node = customReplica({
-      ...{ id: 'a', initialVoters: ['a'], reducer, initialState: [] as List },
+      id: 'a',
+      initialVoters: ['a'],
+      reducer,
+      initialState: [] as List,
       network: memoryNetwork<Uint8Array, Uint8Array>().node('a'),
       store: Promise.reject(locked),
     });
@@ -625,7 +642,10 @@ describe('a node that ends with an error', () => {
     start();
     const store = memoryStore<Uint8Array, Uint8Array>();
     const node = customReplica({
-      ...{ id: 'a', initialVoters: ['b'], reducer, initialState: [] as List },
+      id: 'a',
+      initialVoters: ['b'],
+      reducer,
+      initialState: [] as List,
       network: memoryNetwork<Uint8Array, Uint8Array>().node('a'),
       store: { ...store, close: () => advance().then(() => store.close()) },
     });

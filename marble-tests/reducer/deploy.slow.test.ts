@@ -22,7 +22,9 @@ const v1: Program = {
   reducer: (sum, by) => ({ state: sum + by, result: sum + by }),
 };
 const v2: Program = {
-  ...{ version: 2, previous: v1, initialState: 0 },
+  version: 2,
+  previous: v1,
+  initialState: 0,
   reducer: (sum, by) => ({ state: sum + 2 * by, result: sum + 2 * by }),
 };
 
@@ -32,8 +34,12 @@ const running = new Map<string, Replica<number, number, number>>();
 
 function start(id: string, program: Program): Replica<number, number, number> {
   const node = replica({
-    ...{ id, nodes, folder: join(folder, id), timeoutMs: 20_000 },
-    ...{ snapshotEvery: { entries: 20 }, ...program },
+    id,
+    nodes,
+    folder: join(folder, id),
+    timeoutMs: 20_000,
+    snapshotEvery: { entries: 20 },
+    ...program,
   });
   running.set(id, node);
   return node;

@@ -8,7 +8,9 @@ it('warns once if the program reads the state before stored data is loaded', asy
   const warningsOfRun = async (readsEarly: boolean): Promise<string[]> => {
     const warnings: string[] = [];
     const node = customReplica({
-      ...{ id: 'a', initialVoters: ['a'], initialState: { sum: 0 } },
+      id: 'a',
+      initialVoters: ['a'],
+      initialState: { sum: 0 },
       reducer: ({ sum }: { sum: number }, n: number) => ({ state: { sum: sum + n }, result: n }),
       store: Promise.resolve(memoryStore(disk)),
       network: memoryNetwork<Uint8Array, Uint8Array>().node('a'),

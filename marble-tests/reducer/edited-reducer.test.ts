@@ -13,7 +13,12 @@ it('at a restart and at a recovery', async () => {
   const [address = ''] = await freeAddresses(1);
   const sellOne = async (cluster: string, price: number): Promise<number> => {
     const { dispatch, read, stop } = replica({
-      ...{ id: 'a', nodes: { a: address }, folder, cluster, timeoutMs: 20_000, initialState: 0 },
+      id: 'a',
+      nodes: { a: address },
+      folder,
+      cluster,
+      timeoutMs: 20_000,
+      initialState: 0,
       reducer: (sum: number, count: number) => ({ state: sum + count * price, result: null }),
     });
     return dispatch(1)

@@ -132,8 +132,13 @@ it.for([
     import { replica } from './adapters/reducer/replica.js';
     const reducer = (list, add) => ({ state: add ? [...list, add] : [], result: null });
     const node = replica({
-      ...{ id: 'a', nodes: { a: '${address}' }, folder: process.env.FOLDER, timeoutMs: 60_000 },
-      ...{ reducer, initialState: [], shrinksState: (command) => command === null },
+      id: 'a',
+      nodes: { a: '${address}' },
+      folder: process.env.FOLDER,
+      timeoutMs: 60_000,
+      reducer,
+      initialState: [],
+      shrinksState: (command) => command === null,
     });
     const value = ${value};
     const add = () => node.dispatch(value).then(() => 'done', (error) => error.name);
@@ -167,7 +172,10 @@ it('a state of small records grows beside a cache that is larger', async () => {
     import { replica } from './adapters/reducer/replica.js';
     const records = (length) => Array.from({ length }, (_, id) => ({ id, x: 1, y: 2, z: 3 }));
     const node = replica({
-      ...{ id: 'a', nodes: { a: '${address}' }, folder: process.env.FOLDER, timeoutMs: 60_000 },
+      id: 'a',
+      nodes: { a: '${address}' },
+      folder: process.env.FOLDER,
+      timeoutMs: 60_000,
       reducer: (lists, count) => ({ state: [...lists, records(count)], result: null }),
       initialState: [],
     });
@@ -188,8 +196,12 @@ it('a counter works beside more buffers than a state may have', async () => {
     import { setTimeout } from 'node:timers/promises';
     import { replica } from './adapters/reducer/replica.js';
     const node = replica({
-      ...{ id: 'a', nodes: { a: '${address}' }, folder: process.env.FOLDER, timeoutMs: 60_000 },
-      ...{ reducer: (sum) => ({ state: sum + 1, result: null }), initialState: 0 },
+      id: 'a',
+      nodes: { a: '${address}' },
+      folder: process.env.FOLDER,
+      timeoutMs: 60_000,
+      reducer: (sum) => ({ state: sum + 1, result: null }),
+      initialState: 0,
     });
     globalThis.cache = [];
     while (cache.push(Buffer.alloc(20e6)) <= 40) await node.dispatch(1).then(() => setTimeout(10));

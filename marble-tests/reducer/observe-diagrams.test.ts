@@ -24,16 +24,16 @@ const protocol = nodeProtocol();
 const letters = valueCodec<string>();
 
 const snapshot = (index: number, state: string): Update => ({
-  ...{
-    type: 'snapshot',
-    index,
-    version: 1,
-    piece: [...encodePieces(state)][0] ?? Uint8Array.of(),
-    isLast: true,
-  },
+  type: 'snapshot',
+  index,
+  version: 1,
+  piece: [...encodePieces(state)][0] ?? Uint8Array.of(),
+  isLast: true,
 });
 const entries = (index: number, letter: string): Update => ({
-  ...{ type: 'entries', index, batches: [{ term: 1, index, commands: [letters.encode(letter)] }] },
+  type: 'entries',
+  index,
+  batches: [{ term: 1, index, commands: [letters.encode(letter)] }],
 });
 const silence = (index: number): Update => ({ type: 'entries', index, batches: [] });
 
@@ -84,12 +84,12 @@ function drawn(m: Context, diagrams: readonly (readonly [string, Record<string, 
 /** The reconnect delay is two frames by default. */
 function follow(webSocket: WebSocketClass, idleTimeoutMs = 100): Observed<string> {
   return observe<string, string, null>(['a:1', 'b:1'], {
-    ...{
-      reducer: (state, letter) => ({ state: state + letter, result: null }),
-      webSocket,
-      idleTimeoutMs,
-    },
-    ...{ reconnectDelayMs: { minimum: 4, maximum: 8 }, random: () => 0, scheduler: asyncScheduler },
+    reducer: (state, letter) => ({ state: state + letter, result: null }),
+    webSocket,
+    idleTimeoutMs,
+    reconnectDelayMs: { minimum: 4, maximum: 8 },
+    random: () => 0,
+    scheduler: asyncScheduler,
   });
 }
 
@@ -125,8 +125,11 @@ describe('an observer', () => {
     const emptyPiece = Uint8Array.of(0x90);
     const updates: Record<string, Update> = {
       p: { type: 'snapshot', index: 4, version: 1, piece: emptyPiece, isLast: false },
-      ...{ r: snapshot(1, 'old'), s: snapshot(4, 'x') },
-      ...{ e: entries(5, 'y'), f: entries(6, 'z'), g: entries(7, '!') },
+      r: snapshot(1, 'old'),
+      s: snapshot(4, 'x'),
+      e: entries(5, 'y'),
+      f: entries(6, 'z'),
+      g: entries(7, '!'),
     };
     marbles((m) => {
       const { webSocket } = drawn(
@@ -146,7 +149,8 @@ describe('an observer', () => {
       ]);
       ({ asked } = socket);
       m.expect(follow(socket.webSocket).state$, '^--------!').toBeObservable('-a-----b--', {
-        ...{ a: 'x', b: 'xy' },
+        a: 'x',
+        b: 'xy',
       });
     })();
     expect(asked).toEqual([
@@ -165,7 +169,10 @@ describe('an observer', () => {
       const observed = follow(webSocket, 6);
       m.expect(observed.state$, '     ^-----------!').toBeObservable('---------a---', { a: 'x' });
       m.expect(phases(observed), '    ^-----------!').toBeObservable('c-----w-cl--i', {
-        ...{ c: 'connecting', w: 'waiting', l: 'live', i: 'idle' },
+        c: 'connecting',
+        w: 'waiting',
+        l: 'live',
+        i: 'idle',
       });
     }),
   );
@@ -180,7 +187,8 @@ describe('an observer', () => {
       ]);
       // The second delay is twice as long after two failures in a row.
       m.expect(follow(webSocket).state$, '^-----------!').toBeObservable('-a--------b--', {
-        ...{ a: 'x', b: 'xy' },
+        a: 'x',
+        b: 'xy',
       });
     }),
   );

@@ -36,8 +36,13 @@ let node: Replica<State, string, null>;
 
 const start = (entries = 1000): void => {
   node = replica({
-    ...{ id: 'a', nodes: { a: address }, folder, reducer, initialState },
-    ...{ snapshotEvery: { entries }, timeoutMs: 20_000 },
+    id: 'a',
+    nodes: { a: address },
+    folder,
+    reducer,
+    initialState,
+    snapshotEvery: { entries },
+    timeoutMs: 20_000,
   });
 };
 

@@ -309,9 +309,7 @@ describe('a node', () => {
     ];
     for (const [origin, host, outcome] of tries) {
       const headers = host === undefined ? {} : { host };
-      const socket = new WebSocket(`ws://${address}/client`, 'rxraft.1', {
-        ...{ origin, headers },
-      });
+      const socket = new WebSocket(`ws://${address}/client`, 'rxraft.1', { origin, headers });
       const events = await new Promise<string>((resolve) => {
         socket.on('open', () => resolve('open'));
         socket.on('error', (error) => resolve(error.message));
@@ -329,7 +327,10 @@ function hello(_: unknown, response: { end(text: string): void }): void {
 it('leaves nothing behind when it is stopped while it writes a large snapshot', async () => {
   const text = 'x'.repeat(1 << 20);
   const large = replica({
-    ...{ id: 'a', nodes: { a: nodes['a'] ?? '' }, folder: join(folder, 'large'), initialState: [] },
+    id: 'a',
+    nodes: { a: nodes['a'] ?? '' },
+    folder: join(folder, 'large'),
+    initialState: [],
     reducer: (state: readonly string[]) => ({ state: [...state, text], result: null }),
   });
   for (let at = 0; at < 60; at += 1) await large.dispatch(null);
@@ -358,7 +359,11 @@ describe('a log of large commands', () => {
     applyMs = 0,
   ) {
     const node = replica({
-      ...{ id, folder: join(folder, id), initialState: 0, timeoutMs: 20_000, ...options },
+      id,
+      folder: join(folder, id),
+      initialState: 0,
+      timeoutMs: 20_000,
+      ...options,
       priority: id === 'a' ? 2 : 1,
       reducer: (sum: number, [first = 0]: Uint8Array) => {
         Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, applyMs);

@@ -42,7 +42,10 @@ it('a path can end with the size of a set, or the length of bytes', () => {
 
 describe('a path', () => {
   const states: Record<string, Record<string, string>> = {
-    ...{ s: { a: 'p' }, t: { a: 'p', b: 'x' }, u: { a: 'q' }, v: {} },
+    s: { a: 'p' },
+    t: { a: 'p', b: 'x' },
+    u: { a: 'q' },
+    v: {},
   };
 
   it.each(['|', '#'])('emits its changes, and ends like the state: %s', (end) =>
@@ -196,7 +199,9 @@ describe('the changed keys of an OrderedMap', () => {
 
 it('does not take the data of a client for an OrderedMap', () => {
   const forged = (value: number) => ({
-    ...{ '@@__IMMUTABLE_MAP__@@': true, size: 1, color: value },
+    '@@__IMMUTABLE_MAP__@@': true,
+    size: 1,
+    color: value,
     _list: { _root: { array: [['other', value]] }, _tail: null },
   });
   const { state$, select } = selecting(forged(1));

@@ -17,7 +17,9 @@ const first = {
 };
 /** It adds a bonus, knows one more command, and has another state. */
 const second = {
-  ...{ version: 2, previous: first, initialState: { sum: 0, bonus: 0 } },
+  version: 2,
+  previous: first,
+  initialState: { sum: 0, bonus: 0 },
   migrate: (sum: number) => ({ sum, bonus: 0 }),
   reducer: ({ sum, bonus }: { readonly sum: number; readonly bonus: number }, by: Command) => {
     const added = by === 'double' ? sum : by + 1;
@@ -158,7 +160,8 @@ it('a node whose migrate throws at the switch ends, and no other', async () => {
   await outcomeOf(cluster.node('c').stop());
   const node = cluster.start('c', { ...v2, migrate });
   expect(await outcomeOf(lastValueFrom(node.status$))).toMatchObject({
-    ...{ name: 'ReducerVersionError', message: 'migrate of version 2 threw: a bug' },
+    name: 'ReducerVersionError',
+    message: 'migrate of version 2 threw: a bug',
   });
   expect(await outcomeOf(cluster.node('a').dispatch(1))).toBe(7);
 });

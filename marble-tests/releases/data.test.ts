@@ -20,7 +20,9 @@ async function startOnIndexedDb(version: Version, database: string) {
   const codecs = { commands: byteCodec, snapshots: byteCodec };
   const node = customReplica({
     ...slices(parts),
-    ...{ id: 'a', initialVoters: ['a'], snapshotEvery: { entries: 5 } },
+    id: 'a',
+    initialVoters: ['a'],
+    snapshotEvery: { entries: 5 },
     network: ignoreElements(),
     store: indexedDbStore({ database, cluster: 'tabs', node: 'a', ...codecs }),
   });

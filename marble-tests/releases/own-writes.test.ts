@@ -12,7 +12,11 @@ it('a follower has its own commands under a leader of release 0.2', async () => 
   const [a = '', b = ''] = await freeAddresses(2);
   const start = async (version: Version, id: string, priority: number | 'never') =>
     (await version.import<typeof Module>('rxraft/replica')).replica({
-      ...{ id, priority, nodes: { a, b }, folder: temporaryFolder(), timeoutMs: 60_000 },
+      id,
+      priority,
+      nodes: { a, b },
+      folder: temporaryFolder(),
+      timeoutMs: 60_000,
       initialState: 0,
       reducer: (sum: number, by: number) => ({ state: sum + by, result: sum + by }),
     });

@@ -72,7 +72,11 @@ it('names are removed only after the last node is upgraded, and old observers fo
     const parts = { jobs: own.jobs, rates: own.rates, settings: own.settings };
     const whole = own.slices(parts);
     const node = (await version.import<typeof Replicas>('rxraft/replica')).replica({
-      ...{ ...whole, id, nodes: { a, b }, folder: folders[id], timeoutMs: 60_000 },
+      ...whole,
+      id,
+      nodes: { a, b },
+      folder: folders[id],
+      timeoutMs: 60_000,
     });
     onTestFinished(() => node.stop().catch(() => undefined));
     const [jobs, rates] = [own.slice(node, parts, 'jobs'), own.slice(node, parts, 'rates')];

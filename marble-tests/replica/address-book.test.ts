@@ -22,9 +22,15 @@ interface Options extends Partial<AddressBookOptions> {
 
 function addressBook({ log, ...options }: Options = {}): AddressBook {
   const book = new AddressBook({
-    ...{ id: 'n1', cluster: () => 'x', nodes: { n1: at(1), n2: at(2) }, contacts: [] },
-    ...{ applied: () => new Map(), appliedIndex: () => 0, askStatus: async () => null },
-    ...{ ledMembers: () => [], logAddress: async () => undefined },
+    id: 'n1',
+    cluster: () => 'x',
+    nodes: { n1: at(1), n2: at(2) },
+    contacts: [],
+    applied: () => new Map(),
+    appliedIndex: () => 0,
+    askStatus: async () => null,
+    ledMembers: () => [],
+    logAddress: async () => undefined,
     ...options,
   });
   book.readLog(log ?? null);

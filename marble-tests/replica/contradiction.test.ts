@@ -9,7 +9,10 @@ it('a custom replica warns once of a second leader in its term', async () => {
   const input$ = new Subject<NetworkInput<Uint8Array, Uint8Array>>();
   const onWarning = vi.fn();
   const node = customReplica({
-    ...{ id: 'a', initialVoters: ['a', 'b', 'c'], initialState: 0, onWarning },
+    id: 'a',
+    initialVoters: ['a', 'b', 'c'],
+    initialState: 0,
+    onWarning,
     reducer: (state) => ({ state, result: null }),
     store: memoryStore(),
     network: () => input$,

@@ -15,8 +15,14 @@ function tracker(role: Role): HealthTracker {
 }
 
 const reply = (index: number, refused = false): AppendEntriesReply => ({
-  ...{ type: 'appendEntriesReply', from: 'b', term: 2, round: 1, generation: 1, priority: 1 },
-  ...{ refused, lastPosition: { term: 2, index } },
+  type: 'appendEntriesReply',
+  from: 'b',
+  term: 2,
+  round: 1,
+  generation: 1,
+  priority: 1,
+  refused,
+  lastPosition: { term: 2, index },
 });
 
 it.each<[string, number, (commit: number) => AppendEntriesReply | null, string]>([

@@ -7,7 +7,10 @@ import { clusterOf, emptyEntries } from '../../lib/index.js';
 const entriesUpTo = (index: number) => emptyEntries({ term: 1, index });
 
 const persistSnapshot = (index: number): Action => ({
-  ...{ type: 'persist', sequence: 1, hardState: null, entries: null },
+  type: 'persist',
+  sequence: 1,
+  hardState: null,
+  entries: null,
   snapshot: { position: { term: 1, index }, config: clusterOf(['a']), data: null },
 });
 

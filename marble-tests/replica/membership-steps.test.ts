@@ -49,8 +49,13 @@ beforeEach(() => {
   running = new Map(['n1', 'n2', 'n3', 'n4'].map((id) => [addressOf(id), { id, voters: [] }]));
   const sender$ = new Subject<string>();
   leader = new MembershipChanger({
-    ...{ id: 'n1', config$, leader$, sender$ },
-    ...{ timeoutMs: 300, retryDelayMs: 1, idleTimeoutMs: 50 },
+    id: 'n1',
+    config$,
+    leader$,
+    sender$,
+    timeoutMs: 300,
+    retryDelayMs: 1,
+    idleTimeoutMs: 50,
     stateMachine: {
       dispatch: async (item) => {
         log.push(item);

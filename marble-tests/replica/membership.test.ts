@@ -198,15 +198,21 @@ function changerOn({
   Pick<ChangerOptions['stateMachine'], 'changeConfig'>): MembershipChanger {
   const never = (): Promise<never> => new Promise(() => undefined);
   return new MembershipChanger({
-    ...{ id: 'a', ...streams, stateMachine: { changeConfig, read: never, dispatch: never } },
-    ...{ addresses: () => new Map(), addressOf: () => undefined, askStatus: async () => null },
+    id: 'a',
+    ...streams,
+    stateMachine: { changeConfig, read: never, dispatch: never },
+    addresses: () => new Map(),
+    addressOf: () => undefined,
+    askStatus: async () => null,
   });
 }
 
 it('a change is not applied on top of a newer one by another leader', async () => {
   start();
   const current = (config: ClusterConfig, index: number): CurrentConfig => ({
-    ...{ config, index, isCommitted: true },
+    config,
+    index,
+    isCommitted: true,
   });
   const config$ = new BehaviorSubject(current(clusterOf(['a', 'b', 'c']), 1));
   const leader$ = new BehaviorSubject<string | null>('a');

@@ -21,13 +21,20 @@ class Leader {
   appliedByC = 0;
 
   readonly membership = new MembershipChanger({
-    ...{ id: 'a', addresses: () => new Map(), addressOf: () => undefined },
-    ...{ config$: this.tracker.config$, leader$: this.tracker.leader$ },
-    ...{ sender$: this.tracker.sender$, askStatus: async () => null, stateMachine: this as never },
+    id: 'a',
+    addresses: () => new Map(),
+    addressOf: () => undefined,
+    config$: this.tracker.config$,
+    leader$: this.tracker.leader$,
+    sender$: this.tracker.sender$,
+    askStatus: async () => null,
+    stateMachine: this as never,
   });
 
   readonly options: RejoinOptions = {
-    ...{ tracker: this.tracker, membership: this.membership, stateMachine: this },
+    tracker: this.tracker,
+    membership: this.membership,
+    stateMachine: this,
     memberAddresses: () => new Map(),
     notes: () => this.notes,
     connect: async () =>

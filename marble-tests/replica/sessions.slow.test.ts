@@ -191,8 +191,10 @@ it.each([
   onTestFinished(() => void vi.useRealTimers());
   const hourMs = 3_600_000;
   const cluster = new ReplicaCluster<number, null, number>({
-    ...{ initialState: 0, reducer: (count) => ({ state: count + 1, result: count }) },
-    ...{ electionTimeoutMs: { minimum: hourMs, jitter: hourMs }, heartbeatMs: hourMs / 4 },
+    initialState: 0,
+    reducer: (count) => ({ state: count + 1, result: count }),
+    electionTimeoutMs: { minimum: hourMs, jitter: hourMs },
+    heartbeatMs: hourMs / 4,
   });
   const member = cluster.node('c').requests;
   assert(member instanceof ReplicaNode);

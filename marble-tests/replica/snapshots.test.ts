@@ -50,7 +50,10 @@ beforeEach(() => {
   disk = new Disk();
   sum = sums();
   const recovered = {
-    ...{ generation: 1, currentTerm: 0, votedFor: null, snapshot: null },
+    generation: 1,
+    currentTerm: 0,
+    votedFor: null,
+    snapshot: null,
     entries: emptyEntries(origin),
   };
   const store = { recovered, storage: disk.storage };

@@ -13,8 +13,16 @@ const longer = { term: 2, index: 6 };
 
 function peer(id: string, standing: Partial<Standing> = {}, more: Partial<Peer> = {}): Peer {
   return {
-    ...{ type: 'started', id, address: `${id}:1`, run: 1, generation: 1, term: 2, lastIndex: 5 },
-    ...{ isOutdated: false, knownAddress: null, ...more },
+    type: 'started',
+    id,
+    address: `${id}:1`,
+    run: 1,
+    generation: 1,
+    term: 2,
+    lastIndex: 5,
+    isOutdated: false,
+    knownAddress: null,
+    ...more,
     standing: {
       knownIncarnation: 0,
       history: 'h',
@@ -34,8 +42,15 @@ function stepOf(
   elapsedMs = 0,
 ) {
   const state: StartState = {
-    ...{ id: 'a', config: clusterOf(voters), term: 2, last, incarnation: 0, disk: 'own' },
-    ...{ isCut: false, lastSilenceMs: 0, ...changed },
+    id: 'a',
+    config: clusterOf(voters),
+    term: 2,
+    last,
+    incarnation: 0,
+    disk: 'own',
+    isCut: false,
+    lastSilenceMs: 0,
+    ...changed,
   };
   const answers = { peers, foreign: [], atTermZero: new Set<string>(), isPeerLoading: false };
   return decide(state, { ...answers, ...more }, elapsedMs).step;

@@ -33,7 +33,11 @@ const entriesWith = (...batches: Batch[]) =>
 
 const call = (to: string[], ...batches: Batch[]): NetworkAction<Batch> =>
   addressed(to, {
-    ...{ type: 'appendEntriesCall', from: 'leader', term: 1, round: 1, commitIndex: 6 },
+    type: 'appendEntriesCall',
+    from: 'leader',
+    term: 1,
+    round: 1,
+    commitIndex: 6,
     entries: entriesWith(...batches),
   });
 
@@ -144,7 +148,8 @@ it('entries that wait for the state machine become placeholders after 8 MiB', ()
 
 it('the state machine frees applied entries while later ones still wait', async () => {
   const { adapter } = stateMachine<number, number, number>({
-    ...{ initialState: 0, reducer: (state) => ({ state, result: 0 }) },
+    initialState: 0,
+    reducer: (state) => ({ state, result: 0 }),
     loadEntries: (entries) =>
       entries.prevPosition.index < 2 ? Promise.resolve(entries) : new Promise(() => {}),
   });

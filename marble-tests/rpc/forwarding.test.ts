@@ -95,7 +95,9 @@ beforeEach(() => {
   connections = [];
   connecting = async () => undefined;
   node = forwarding({
-    ...{ id: 'a', leader$, protocol: nodeProtocol() },
+    id: 'a',
+    leader$,
+    protocol: nodeProtocol(),
     answerAsLeader: (request, receiver) =>
       void leader.answer(request).then(
         (answer) => receiver.resolve(answer),

@@ -21,8 +21,14 @@ export function scriptedSocket<Request, Answer extends Typed>(
     }
   };
   const socket: WebSocketLike = {
-    ...{ binaryType: '', readyState: 1, bufferedAmount: 0, close },
-    ...{ onopen: null, onerror: null, onmessage: null, onclose: null },
+    binaryType: '',
+    readyState: 1,
+    bufferedAmount: 0,
+    close,
+    onopen: null,
+    onerror: null,
+    onmessage: null,
+    onclose: null,
     send: (frame) => queueMicrotask(() => answer(frame)),
   };
   queueMicrotask(() => socket[script === 'down' ? 'onerror' : 'onopen']?.({} as never));

@@ -59,7 +59,8 @@ interface Options extends Partial<Omit<RpcServerOptions<NodeRequest, NodeAnswer>
 async function open({ answer = () => done, ...options }: Options = {}): Promise<void> {
   server = createServer();
   subscription = rpcServer(server, {
-    ...{ cluster: () => 'x', refusePage: () => 'pages are not allowed' },
+    cluster: () => 'x',
+    refusePage: () => 'pages are not allowed',
     protocol,
     admission: new Admission(options.limits, { ...defaultLimits, ...options.limits }),
     answer: (request, forwarded, onAnswer, who) => {
@@ -610,9 +611,7 @@ describe('a watch', () => {
       .subscribe({ next: (answer) => received.push(answer), error: () => undefined });
     await expect
       .poll(() => received.at(-1))
-      .toEqual({
-        ...{ type: 'refused', reason: 'failed', text: 'a fault' },
-      });
+      .toEqual({ type: 'refused', reason: 'failed', text: 'a fault' });
     for (let i = 0; i < 2; i += 1) {
       client
         .answers(request)

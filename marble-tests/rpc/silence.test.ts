@@ -21,8 +21,13 @@ it.each<[string, Answer[], number]>([
     scriptedSocket(nodeProtocol(), ({ type }) => (type === 'subscribe' ? answers : [])),
   );
   const watch = watchThroughReconnects({
-    ...{ urls: ['a'], key: new Uint8Array(), isPrefix: true, from: 5 },
-    ...{ dialer: { open }, timeoutMs: 5000, retryDelayMs: () => 2000 },
+    urls: ['a'],
+    key: new Uint8Array(),
+    isPrefix: true,
+    from: 5,
+    dialer: { open },
+    timeoutMs: 5000,
+    retryDelayMs: () => 2000,
   }).subscribe();
   await vi.advanceTimersByTimeAsync(11_000);
   watch.unsubscribe();

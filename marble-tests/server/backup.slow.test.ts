@@ -19,7 +19,8 @@ type Positions = Replica<number, number, readonly number[]>;
 
 /** The results have the position of the command: a fencing token is made of it. */
 const reducer = (sum: number, by: number, { term, index }: { term: number; index: number }) => ({
-  ...{ state: sum + by, result: [sum + by, term, index] },
+  state: sum + by,
+  result: [sum + by, term, index],
 });
 
 let folder: string;
@@ -27,8 +28,14 @@ let address: string;
 
 const start = (data: string, cluster: string, more: object = {}): Positions =>
   replica({
-    ...{ id: 'a', nodes: { a: address }, folder: join(folder, data), cluster, reducer },
-    ...{ initialState: 10, timeoutMs: 20_000, ...more },
+    id: 'a',
+    nodes: { a: address },
+    folder: join(folder, data),
+    cluster,
+    reducer,
+    initialState: 10,
+    timeoutMs: 20_000,
+    ...more,
   });
 
 const file = (name: string): string => join(folder, name);
@@ -50,9 +57,7 @@ it('a backup becomes a new cluster, with later positions and the answers to old 
   await old.stop();
 
   await withBackup(path, ({ head, pieces }) =>
-    writeNewCluster({
-      ...{ folder: file('new'), cluster: 'shop 2', id: 'a', pieces, source: head },
-    }),
+    writeNewCluster({ folder: file('new'), cluster: 'shop 2', id: 'a', pieces, source: head }),
   );
   const node = start('new', 'shop 2');
   expect(await node.read((sum) => sum)).toBe(11);

@@ -34,9 +34,12 @@ async function open(
   };
   server = createServer({ requestTimeout: 2000, connectionsCheckingInterval: 50 });
   serving = serveHttp(server, {
-    ...{ origins: [], addresses: () => [], status: () => status },
+    origins: [],
+    addresses: () => [],
+    status: () => status,
     routes: storeRoutes(() => ({ ask, hasTransactions: false, watch: () => null })),
-    ...{ verdict: async () => 'Healthy.', metrics: async () => 'up 1\n' },
+    verdict: async () => 'Healthy.',
+    metrics: async () => 'up 1\n',
     unreadiness: async () => null,
     ...options,
     limits: { refusalDelayMs: 1, ...options.limits },
@@ -355,8 +358,13 @@ describe('the node itself', () => {
 
 describe('/status', () => {
   const delivered = {
-    ...{ id: 'n1', role: 'follower', term: 3, commit: 1207, applied: 1206 },
-    ...{ address: '127.0.0.1:7101', leader: 'n2' },
+    id: 'n1',
+    role: 'follower',
+    term: 3,
+    commit: 1207,
+    applied: 1206,
+    address: '127.0.0.1:7101',
+    leader: 'n2',
   } as NodeStatus;
   const type = async (path: string, accept?: string): Promise<string | undefined> => {
     const { headers } = await ask('GET', path, accept === undefined ? {} : { headers: { accept } });

@@ -197,13 +197,11 @@ it('a node joins a cluster that is restored in 2060, with a term beyond its firs
   await node.read(() => 0);
   const [b = ''] = await freeAddresses(1);
   const other = replica({
-    ...{
-      id: 'b',
-      nodes: { a: address, b },
-      folder: newFolder(),
-      cluster: 'new',
-      initialVoters: [],
-    },
+    id: 'b',
+    nodes: { a: address, b },
+    folder: newFolder(),
+    cluster: 'new',
+    initialVoters: [],
     ...program,
   });
   const added = await askNode(address, { type: 'add', id: 'b', address: b }, 30_000);

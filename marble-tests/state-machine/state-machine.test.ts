@@ -283,8 +283,13 @@ describe('the requests of a turn', () => {
     const scheduler = new VirtualTimeScheduler();
     const pack = (commands: List): Uint8Array => new Uint8Array(10 * Math.max(...commands));
     const { adapter, dispatch } = stateMachine({
-      ...{ reducer: append, initialState: [], scheduler, pack, unpack: () => [] },
-      ...{ limits: { maxCommandBytes: 50, maxBatchBytes: 40 }, sizeOf: () => 1 },
+      reducer: append,
+      initialState: [],
+      scheduler,
+      pack,
+      unpack: () => [],
+      limits: { maxCommandBytes: 50, maxBatchBytes: 40 },
+      sizeOf: () => 1,
     });
     const inputs: StateMachineInput<Uint8Array, List>[] = [];
     adapter(NEVER).subscribe((input) => inputs.push(input));
@@ -734,7 +739,8 @@ describe('snapshots', () => {
 
   it('are not taken while save returns undefined', () => {
     const list = listMachine({
-      ...{ snapshotEvery: { entries: 2 }, load: (data: List) => data },
+      snapshotEvery: { entries: 2 },
+      load: (data: List) => data,
       save: (state: List) => (state.length < 3 ? undefined : state),
     });
     const action$ = new Subject<ListAction>();
@@ -792,7 +798,9 @@ describe('snapshots', () => {
 
   it('wait until the log has a quarter of the bytes of the last snapshot', () => {
     const { say, inputs } = playing({
-      ...{ snapshotEvery: { entries: 1 }, sizeOf: () => 10, sizeOfSnapshot: () => 1680 },
+      snapshotEvery: { entries: 1 },
+      sizeOf: () => 10,
+      sizeOfSnapshot: () => 1680,
     });
     say(apply(origin, entry(1)), apply(at(1, 0), entry(2)));
     expect(inputs).toHaveLength(1);
@@ -825,7 +833,9 @@ describe('snapshots', () => {
 
   it('wait for the limit of bytes in addition to that quarter', () => {
     const { say, inputs } = playing({
-      ...{ snapshotEvery: { bytes: 10 }, sizeOf: () => 10, sizeOfSnapshot: () => 40 },
+      snapshotEvery: { bytes: 10 },
+      sizeOf: () => 10,
+      sizeOfSnapshot: () => 40,
     });
     say(apply(origin, entry(1)), apply(at(1, 0), entry(2)), apply(at(2, 0), entry(3)));
     expect(inputs).toMatchObject([{ index: 1 }, { index: 3 }]);
@@ -895,7 +905,8 @@ describe('snapshots', () => {
       return { state: [command], result: state.length };
     };
     const { say, list } = playing({
-      ...{ reducer: slow, save: (state: List) => state },
+      reducer: slow,
+      save: (state: List) => state,
       load: () => new Promise<List>((resolve) => (finish = resolve)),
     });
     say(restore(at(3, 1), []));

@@ -30,10 +30,7 @@ const newDatabase = (): string => `store-${Math.random()}-${(databases += 1)}`;
 
 const codecs = { commands: byteCodec, snapshots: byteCodec };
 const openAt = (database: string, options = {}) =>
-  indexedDbStore({
-    ...{ database, cluster: 'acceptance', node: 'a', ...codecs, waitMs: 0 },
-    ...options,
-  });
+  indexedDbStore({ database, cluster: 'acceptance', node: 'a', ...codecs, waitMs: 0, ...options });
 
 /** The suite throws on failure; vitest is set to require an assertion. */
 const test = (name: string, body: () => void | Promise<void>) =>

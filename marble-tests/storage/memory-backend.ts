@@ -66,8 +66,11 @@ export class MemoryBackend implements KeyValueBackend {
 }
 
 export const place = {
-  ...{ where: 'the database', cluster: 'acceptance', node: 'a' },
-  ...{ commands: byteCodec, snapshots: byteCodec },
+  where: 'the database',
+  cluster: 'acceptance',
+  node: 'a',
+  commands: byteCodec,
+  snapshots: byteCodec,
 };
 
 export const openAt = (backend: KeyValueBackend, options = {}) =>

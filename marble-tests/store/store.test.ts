@@ -105,7 +105,10 @@ it('refuses puts beyond its limit, and accepts deletes', () => {
 
 it('has the same checksum for the same keys and values, whatever happened before', async () => {
   const put = (key: string, value: string): Command => ({
-    ...{ type: 'put', key: bytes(key), value: bytes(value), condition: null },
+    type: 'put',
+    key: bytes(key),
+    value: bytes(value),
+    condition: null,
   });
   const checksumOf = (store: Store): number | null | undefined => [...store.checksums()].at(-1);
   const [store, other] = [new Store(), new Store()];

@@ -67,8 +67,13 @@ describe('a replica', () => {
     scheduler.run(({ cold, expectObservable }) => {
       const electionTimeoutMs = { minimum: 4, jitter: 8 };
       const { isLeader$, dispatch, read } = customReplica({
-        ...{ id: 'a', initialVoters: ['a'], reducer: add, initialState: 0, scheduler: null },
-        ...{ store: memoryStore(), network: memoryNetwork<Uint8Array, Uint8Array>().node('a') },
+        id: 'a',
+        initialVoters: ['a'],
+        reducer: add,
+        initialState: 0,
+        scheduler: null,
+        store: memoryStore(),
+        network: memoryNetwork<Uint8Array, Uint8Array>().node('a'),
         clock: clock({ electionTimeoutMs, heartbeatMs: 2, random: () => 0, scheduler }),
       });
       expectObservable(isLeader$, '^ 999ms !').toBe('f---t', { f: false, t: true });
@@ -98,8 +103,13 @@ describe('a replica', () => {
 
 it('a replica that has started on real timers keeps them while timers are faked', async () => {
   const node = customReplica({
-    ...{ id: 'a', initialVoters: ['a'], reducer: add, initialState: 0, timeoutMs: 50_000 },
-    ...{ store: memoryStore(), network: memoryNetwork<Uint8Array, Uint8Array>().node('a') },
+    id: 'a',
+    initialVoters: ['a'],
+    reducer: add,
+    initialState: 0,
+    timeoutMs: 50_000,
+    store: memoryStore(),
+    network: memoryNetwork<Uint8Array, Uint8Array>().node('a'),
   });
   await node.dispatch(1);
   vi.useFakeTimers();

@@ -40,7 +40,8 @@ type Options = Partial<AppSimulationOptions<typeof shop>>;
 
 const run = (options: Options) =>
   simulateApp(shop, {
-    ...{ seed: 1, users: ['ann', 'bob', 'eve'] },
+    seed: 1,
+    users: ['ann', 'bob', 'eve'],
     act: (page) => page.command.buy(),
     invariant: (db) => db.tickets.count() <= 2,
     ...options,

@@ -53,7 +53,8 @@ describe('the disk', () => {
         const { found } = crashed({ acknowledged, survivors });
         const count = acknowledged + survivors;
         expect(found).toMatchObject({
-          ...{ generation: 2, currentTerm: count },
+          generation: 2,
+          currentTerm: count,
           votedFor: count === 0 ? null : `n${count}`,
           entries: { length: count },
         });

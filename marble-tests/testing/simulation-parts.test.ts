@@ -171,14 +171,19 @@ describe('the view of a node', () => {
   const second = entriesOf<Uint8Array>({ term: 1, index: 2 }, [command(2)]);
   const writes: StorageAction<Uint8Array, Uint8Array>[] = [
     {
-      ...{ type: 'persist', sequence: 1, snapshot: null },
+      type: 'persist',
+      sequence: 1,
+      snapshot: null,
       hardState: { currentTerm: 1, votedFor: 'b' },
       entries: first,
     },
     { type: 'persist', sequence: 2, snapshot: null, hardState: null, entries: second },
   ];
   const found = (list: LogEntry<Uint8Array>[], votedFor: string | null = 'b', generation = 2) => ({
-    ...{ generation, currentTerm: list.length > 0 ? 1 : 0, votedFor, snapshot: null },
+    generation,
+    currentTerm: list.length > 0 ? 1 : 0,
+    votedFor,
+    snapshot: null,
     entries: entriesOf(origin, list),
   });
   const marker = { type: 'term', term: 1 } as const;
@@ -300,7 +305,10 @@ describe('decisions', () => {
 
 describe('a diagram', () => {
   const line = (timeMs: number, node: string | null, mark: string, text: string) => ({
-    ...{ timeMs, node, mark, text },
+    timeMs,
+    node,
+    mark,
+    text,
   });
   const history = [
     line(1, 'n2', 't', 'times out'),

@@ -66,7 +66,9 @@ function event<const E extends string, const F extends v.ObjectEntries>(name: E,
 
 const lineSchema = v.variant('event', [
   event('start', {
-    ...{ version: v.literal(1), snapshot: v.nullable(place), entries },
+    version: v.literal(1),
+    snapshot: v.nullable(place),
+    entries,
     lost: v.optional(position),
   }),
   event('becomeFollower', { leader: v.nullable(id) }),

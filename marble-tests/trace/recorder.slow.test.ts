@@ -18,7 +18,10 @@ async function recordings(
 ): Promise<string[]> {
   const texts = new Map<string, string>();
   await simulate({
-    ...{ seed, nodes: [3, 5, 2][seed % 3] ?? 3, faults, shrinkRuns: 0 },
+    seed,
+    nodes: [3, 5, 2][seed % 3] ?? 3,
+    faults,
+    shrinkRuns: 0,
     core: (config, turn) => {
       const { id } = config;
       const write = (line: string): void => {
@@ -103,7 +106,9 @@ it('has the same turns in packed lines, with all fields of their inputs', async 
   const recorder = new Recorder({ write: (line) => (text += `${line}\n`), delayMs: 60_000 });
   const added = vi.spyOn(recorder, 'add');
   await simulate({
-    ...{ seed: 3, nodes: 3, shrinkRuns: 0 },
+    seed: 3,
+    nodes: 3,
+    shrinkRuns: 0,
     core: (config, turn) => raft(config, turn, config.id === 'n1' ? recorder.create : undefined),
   });
   recorder.flush();

@@ -29,7 +29,10 @@ async function tracedRun(seed: number, nodes: number): Promise<Verdicts> {
     }
   };
   const simulator = await simulate({
-    ...{ seed, nodes, faults, shrinkRuns: 0 },
+    seed,
+    nodes,
+    faults,
+    shrinkRuns: 0,
     core: (config, turn) => traced(raft(config, turn), { ...config, write }),
   }).then(
     () => null,

@@ -26,11 +26,23 @@ export const faults = faultKinds.filter((kind) => kind !== 'far-term');
 
 /** The timeouts of a real cluster, with a fast network and fast disks. */
 const calm: Partial<Profile> = {
-  ...{ heartbeatMs: 75, electionTimeoutMs: { minimum: 400, jitter: 400 }, priorities: [1] },
-  ...{ latencyMs: 1, jitterMs: 0, drop: 0, duplicate: 0, keepsOrder: false },
-  ...{ writeMs: 1, hasSynchronousDisk: false, snapshotEntries: Infinity },
-  ...{ batchesTurns: false, announceCommits: true, createsCluster: false },
-  ...{ maxPending: 1000, maxBatchCommands: 1000, limits: { promotionLag: 5, trailingEntries: 1 } },
+  heartbeatMs: 75,
+  electionTimeoutMs: { minimum: 400, jitter: 400 },
+  priorities: [1],
+  latencyMs: 1,
+  jitterMs: 0,
+  drop: 0,
+  duplicate: 0,
+  keepsOrder: false,
+  writeMs: 1,
+  hasSynchronousDisk: false,
+  snapshotEntries: Infinity,
+  batchesTurns: false,
+  announceCommits: true,
+  createsCluster: false,
+  maxPending: 1000,
+  maxBatchCommands: 1000,
+  limits: { promotionLag: 5, trailingEntries: 1 },
 };
 
 export class Simulation extends SimulatedCluster<Registers, Put, number> {
@@ -53,8 +65,17 @@ export class Simulation extends SimulatedCluster<Registers, Put, number> {
       );
     };
     super({
-      ...{ seed: 1, nodes: 3, ids: ['a', 'b', 'c', 'd', 'e'], steps: 0, faults, without: [] },
-      ...{ keepsHistory: false, application: registers, core, openStore: null, ...options },
+      seed: 1,
+      nodes: 3,
+      ids: ['a', 'b', 'c', 'd', 'e'],
+      steps: 0,
+      faults,
+      without: [],
+      keepsHistory: false,
+      application: registers,
+      core,
+      openStore: null,
+      ...options,
     });
   }
 

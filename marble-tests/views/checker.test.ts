@@ -10,7 +10,10 @@ import { DashboardChecker } from './checker.js';
 
 const load = { elapsedMs: 300, answered: 0, failed: 0, medianMs: null, p99Ms: null };
 const cell = (index: number, term = 1, bytes = 0) => ({
-  ...{ index, term, type: bytes === 0 ? ('term' as const) : ('command' as const), bytes },
+  index,
+  term,
+  type: bytes === 0 ? ('term' as const) : ('command' as const),
+  bytes,
 });
 const cells = [cell(1), cell(2, 1, 9)];
 const log = { last: { term: 1, index: 2 }, snapshot: 0, entries: cells };
@@ -18,30 +21,39 @@ const members = { a: 'a:1', b: 'b:1' };
 const config = { voters: ['a', 'b'], newVoters: [], nonVoters: [] };
 
 const base: StatusFrame = {
-  ...{ type: 'status', at: 100, node: 'b', cluster: 'c', pid: 7, role: 'follower', term: 1 },
-  ...{
-    leader: 'a',
-    commit: 2,
-    applied: 2,
-    keys: 1,
-    paused: 0,
-    writeMs: 1,
-    members,
-    config,
-    log,
-    peers: [],
-    load,
-  },
+  type: 'status',
+  at: 100,
+  node: 'b',
+  cluster: 'c',
+  pid: 7,
+  role: 'follower',
+  term: 1,
+  leader: 'a',
+  commit: 2,
+  applied: 2,
+  keys: 1,
+  paused: 0,
+  writeMs: 1,
+  members,
+  config,
+  log,
+  peers: [],
+  load,
 };
 const status = (at: number, some: Partial<StatusFrame> = {}): StatusFrame => ({
-  ...{ ...base, at, ...some },
+  ...base,
+  at,
+  ...some,
 });
 const peers = [{ id: 'b', matchIndex: 1, nextIndex: 3 }];
 const leading = { node: 'a', role: 'leader', peers } as const;
 const candidate = { role: 'candidate', term: 2, leader: null } as const;
 
 const events = (at: number, ...list: DashboardEvent[]): EventsFrame => ({
-  ...{ type: 'events', at, events: list, omitted: 0 },
+  type: 'events',
+  at,
+  events: list,
+  omitted: 0,
 });
 const role = (at: number, some: Partial<StatusFrame>): DashboardEvent => {
   const { role: now, term, leader } = { ...base, ...some };
@@ -55,7 +67,15 @@ const message = (
   term: number,
   at = 140,
 ): DashboardEvent => ({
-  ...{ type, kind, peers: [peer], term, at, count: 1, entries: 0, index: 0, rounds: [1, 1] },
+  type,
+  kind,
+  peers: [peer],
+  term,
+  at,
+  count: 1,
+  entries: 0,
+  index: 0,
+  rounds: [1, 1],
 });
 
 type Frame = StatusFrame | EventsFrame;

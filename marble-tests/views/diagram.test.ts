@@ -15,7 +15,11 @@ describe('the label of a leader', () => {
 
 describe('messages', () => {
   const sent = (sentAt: number, to: string, isLost = false): Transmission => ({
-    ...{ from: 'a', to, sentAt, arrivesAt: sentAt + 2, isLost },
+    from: 'a',
+    to,
+    sentAt,
+    arrivesAt: sentAt + 2,
+    isLost,
     summary: { kind: 'append', term: 1, entries: 1, index: 9 },
   });
 

@@ -15,18 +15,32 @@ const kind = v.picklist([
 ]);
 
 const cell = v.strictObject({
-  ...{ index: count, term: count, bytes: count },
+  index: count,
+  term: count,
+  bytes: count,
   type: v.picklist(['term', 'config', 'command']),
 });
 
 const status = v.strictObject({
-  ...{ type: v.literal('status'), at: ms, node: id, cluster: id, pid: count },
-  ...{ role, term: count, leader: v.nullable(id), commit: count, applied: count, keys: count },
+  type: v.literal('status'),
+  at: ms,
+  node: id,
+  cluster: id,
+  pid: count,
+  role,
+  term: count,
+  leader: v.nullable(id),
+  commit: count,
+  applied: count,
+  keys: count,
   canList: v.exactOptional(v.boolean()),
   members: v.record(id, v.pipe(v.string(), v.minLength(1))),
   config: v.strictObject({ voters: ids, newVoters: ids, nonVoters: ids }),
-  ...{ paused: ms, writeMs: ms, notice: v.optional(v.string()) },
-  ...{ health: v.optional(healthSchema), history: v.optional(v.string()) },
+  paused: ms,
+  writeMs: ms,
+  notice: v.optional(v.string()),
+  health: v.optional(healthSchema),
+  history: v.optional(v.string()),
   log: v.strictObject({
     last: v.strictObject({ term: count, index: count }),
     snapshot: count,
@@ -34,8 +48,11 @@ const status = v.strictObject({
   }),
   peers: v.array(v.strictObject({ id, matchIndex: count, nextIndex: count })),
   load: v.strictObject({
-    ...{ elapsedMs: ms, answered: count, failed: count },
-    ...{ medianMs: v.nullable(ms), p99Ms: v.nullable(ms) },
+    elapsedMs: ms,
+    answered: count,
+    failed: count,
+    medianMs: v.nullable(ms),
+    p99Ms: v.nullable(ms),
   }),
 });
 
@@ -51,7 +68,9 @@ const frame = v.variant('type', [
   status,
   v.strictObject({ type: v.literal('events'), at: ms, events: v.array(event), omitted: count }),
   v.strictObject({
-    ...{ type: v.literal('answer'), id: count, text: v.string() },
+    type: v.literal('answer'),
+    id: count,
+    text: v.string(),
     outcome: v.picklist(['done', 'value', 'missing', 'refused', 'unknown']),
   }),
 ]);

@@ -5,7 +5,9 @@ type Sample = readonly [at: number, value: number];
 
 export class ProcessFrames {
   private readonly samples: Readonly<Record<'term' | 'commit' | 'applied', Sample[]>> = {
-    ...{ term: [], commit: [], applied: [] },
+    term: [],
+    commit: [],
+    applied: [],
   };
   /** The places of the frames that all dashboards receive. */
   private readonly places = new Set<number>();

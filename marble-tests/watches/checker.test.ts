@@ -224,7 +224,8 @@ describe('the checker of watches', () => {
   it('counts entries and compared values', () => {
     const recordings = ['all: 1 2(x=a) ! 5[x=a] 6(y=c)', 'all: 1 5[x=a]', 'all: 1 2(x=a) 6(y=c)'];
     const verdict = checkWatches({
-      ...{ recordings: recordings.map(recordingOf), operations: [a, c].map(operationOf) },
+      recordings: recordings.map(recordingOf),
+      operations: [a, c].map(operationOf),
       content: null,
     });
     expect(verdict).toEqual({ faults: [], entries: 2, compared: 2, uncompared: 0 });

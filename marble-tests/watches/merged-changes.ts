@@ -41,8 +41,11 @@ export function mergeChanges(watches: readonly ReplayedWatch[]): MergedChanges {
   );
   const compared = new Comparison(pairsOf, covered, watches);
   return {
-    ...{ entries: pairsOf, covered, compared: compared.compared },
-    ...{ uncompared: compared.uncompared, faults: [...faults, ...compared.faults] },
+    entries: pairsOf,
+    covered,
+    compared: compared.compared,
+    uncompared: compared.uncompared,
+    faults: [...faults, ...compared.faults],
   };
 }
 

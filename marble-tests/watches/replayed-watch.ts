@@ -36,7 +36,8 @@ export function restrictTo(watch: ReplayedWatch, scope: Scope): ReplayedWatch {
     .map(([index, pairs]) => [index, pairs.filter(isMeant)] as const)
     .filter(([, pairs]) => pairs.length > 0);
   const contents = watch.contents.map(({ index, values }) => ({
-    ...{ index, values: new Map([...values].filter(isMeant)) },
+    index,
+    values: new Map([...values].filter(isMeant)),
   }));
   const { name, spans, state, isWhole, faults } = watch;
   return { name, spans, state, isWhole, faults, scope, changes: new Map(events), contents };

@@ -130,7 +130,10 @@ export function layoutOf(tables: TableDefinitions): ReadonlyMap<string, TableLay
     all.map(([name, { schema, indexes, migrations }]) => [
       name,
       {
-        ...{ name, schema, prefix: `${name}/`, migrations: Object.entries<Migration>(migrations) },
+        name,
+        schema,
+        prefix: `${name}/`,
+        migrations: Object.entries<Migration>(migrations),
         indexes: Object.entries(indexes).map(indexOf),
         defaults: defaultsOf(name, tables[name]?.defaults),
         beforeDelete: Reflect.get(tables[name] ?? {}, beforeDelete) as DeleteHook | undefined,

@@ -27,7 +27,8 @@ const page = v.object({
 
 const frameSchema = v.variant('type', [
   v.object({
-    ...{ ...named, type: v.literal('command') },
+    ...named,
+    type: v.literal('command'),
     requestId: v.optional(requestId),
     sequence: v.optional(count),
     oldest: v.optional(id),

@@ -27,8 +27,13 @@ export interface UserLimits {
 }
 
 const defaultLimits: UserLimits = {
-  ...{ connections: 64, frameBytes: 256 << 10, framesPerSecond: 2000, subscriptions: 1000 },
-  ...{ pendingCommands: 256, recordsRead: 50_000, requestIds: 100_000 },
+  connections: 64,
+  frameBytes: 256 << 10,
+  framesPerSecond: 2000,
+  subscriptions: 1000,
+  pendingCommands: 256,
+  recordsRead: 50_000,
+  requestIds: 100_000,
 };
 
 /** Throws a ConfigError. */

@@ -44,9 +44,17 @@ const values = valueCodec<unknown>();
 /** @deprecated Run nodes on servers, and `rxraft/client` in pages. Open while subscribed. */
 export function relay(server: Server, options: RelayOptions): Observable<never> {
   const settings: Settings = {
-    ...{ origins: [], token: '', path: '/relay', maxFrameBytes: 64 << 20 },
-    ...{ maxBufferedBytes: 64 << 20, maxNodes: 256, maxStrangers: 64, handshakeTimeoutMs: 3000 },
-    ...{ pingMs: 2000, scheduler: asyncScheduler, onEvent: () => undefined },
+    origins: [],
+    token: '',
+    path: '/relay',
+    maxFrameBytes: 64 << 20,
+    maxBufferedBytes: 64 << 20,
+    maxNodes: 256,
+    maxStrangers: 64,
+    handshakeTimeoutMs: 3000,
+    pingMs: 2000,
+    scheduler: asyncScheduler,
+    onEvent: () => undefined,
     ...options,
   };
   const { maxFrameBytes, maxStrangers, origins, path } = settings;

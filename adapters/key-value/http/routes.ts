@@ -25,7 +25,9 @@ export function storeRoutes(storeOf: (who: Identity) => ClientStore): [Route, ..
     maxBodyBytes: number,
     handler: Handler,
   ): Route => ({
-    ...{ path, methods, maxBodyBytes },
+    path,
+    methods,
+    maxBodyBytes,
     handle: async (request) => {
       try {
         return await handler(request, storeOf(request.who));

@@ -159,7 +159,10 @@ export class Model extends Player {
     if (message === undefined || message.type === 'snapshot') return;
     const { run, at, spanMs } = this;
     const change: MessageChange = {
-      ...{ change: isLost ? 'arrives' : 'lost', from, to, message: textOfMessage(message) },
+      change: isLost ? 'arrives' : 'lost',
+      from,
+      to,
+      message: textOfMessage(message),
       at: (run.recordedAt ?? 0) + sentAt,
     };
     const recordings = [...this.recordings, JSON.stringify(change)];

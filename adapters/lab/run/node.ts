@@ -71,7 +71,9 @@ export class LabNode {
     this.disk.open();
     const { id, initialVoters, broken } = this.options;
     const config = {
-      ...{ ...this.disk.recovered, id, limits: coreLimits },
+      ...this.disk.recovered,
+      id,
+      limits: coreLimits,
       ...(initialVoters === null ? {} : { initialVoters }),
     };
     this.core = broken.length === 0 ? new Node(config) : new RuleBreakingNode(config, broken);

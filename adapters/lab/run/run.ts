@@ -53,7 +53,10 @@ class Cluster implements World {
     this.clients = new Clients(this);
     ids.forEach((id, number) => {
       const node = new LabNode({
-        ...{ id, broken, stateMachine: new LabStateMachine(reducer ?? lastValue), time: this.time },
+        id,
+        broken,
+        stateMachine: new LabStateMachine(reducer ?? lastValue),
+        time: this.time,
         initialVoters: initialVoters.includes(id) ? initialVoters : null,
         random: (purpose, count) => Random.of(seed, streams[purpose], number, count).next(),
         onAction: (from, action) => this.onAction(from, action),
@@ -93,11 +96,16 @@ class Cluster implements World {
     while (!this.isOver) this.time.step();
     const { requests } = this.clients;
     return {
-      ...{ recordedAt: null, plan, requests, initialState: this.reducer?.initialState ?? null },
-      ...{ nodes: [...nodes.keys()], messages: this.network.messages },
+      recordedAt: null,
+      plan,
+      requests,
+      initialState: this.reducer?.initialState ?? null,
+      nodes: [...nodes.keys()],
+      messages: this.network.messages,
       views: new Map([...nodes].map(([id, { views }]) => [id, views])),
       timers: new Map([...nodes].map(([id, { timers }]) => [id, timers])),
-      ...{ events: this.events, violations: this.violations },
+      events: this.events,
+      violations: this.violations,
       confirmed: requests
         .filter(({ type, outcome }) => type === 'write' && outcome === 'done')
         .map(commandOf),

@@ -202,7 +202,8 @@ export class SnapshotConnection<S> {
     const [term, bytes, packed] = fieldsOf(unpackList(frame), 3);
     if (!(packed instanceof Uint8Array)) throw new DecodeError('a snapshot without a header');
     this.header = {
-      ...{ term: naturalOf(term), bytes: naturalOf(bytes) },
+      term: naturalOf(term),
+      bytes: naturalOf(bytes),
       snapshot: unpackSnapshot(packed, digests),
     };
     if (this.header.bytes > receiver.maxBytes) {

@@ -99,7 +99,10 @@ function replace(owner: object, name: string, value: unknown): () => void {
   const before = Object.getOwnPropertyDescriptor(owner, name);
   // The methods of `crypto` are inherited: an own property hides them.
   const isReplaced = Reflect.defineProperty(owner, name, {
-    ...{ value, configurable: true, writable: true, enumerable: before?.enumerable ?? false },
+    value,
+    configurable: true,
+    writable: true,
+    enumerable: before?.enumerable ?? false,
   });
   return () => {
     if (!isReplaced) return;

@@ -36,7 +36,9 @@ export class NodeRequests {
   constructor(private readonly options: NodeRequestsOptions) {
     const { leader$, phase$ } = options.tracker;
     this.forwarding = forwarding({
-      ...{ ...options, leader$, protocol: nodeProtocol() },
+      ...options,
+      leader$,
+      protocol: nodeProtocol(),
       answerLocally: (request) => this.answerLocally(request),
       answerAsLeader: (request, receiver) => options.running()?.leader.answer(request, receiver),
     });

@@ -57,7 +57,10 @@ export function withStartRules(
     if ('status' in answer) for (const each of answer.status.voters) known.add(each);
   };
   const guard = new Guard<Bytes>(node, {
-    ...{ id, address, initialVoters: () => initialVoters, ask },
+    id,
+    address,
+    initialVoters: () => initialVoters,
+    ask,
     findNodes: () => Promise.all(others().map(findVoters)),
     openStore: async () => view(),
     others: () => new Map(others().map((each) => [each, each])),

@@ -188,7 +188,9 @@ export class DiskCheck<S = unknown> {
     const { disk, term, config, isCut } = state;
     const end = endOf(recovered);
     this.exchange.stored = {
-      ...{ term, generation: recovered.generation, voters: votersOf(config) },
+      term,
+      generation: recovered.generation,
+      voters: votersOf(config),
       lastIndex: Math.max(end.index, state.last.index),
       // An outdated log can't be elected.
       last: disk === 'outdated' ? origin : end,

@@ -52,7 +52,9 @@ export class Guard<S> implements LineageCheck {
     const { log } = this;
     this.ownNote = incarnationNote(options.id);
     this.start = new DiskCheck({
-      ...{ ...options, stop$, applied$: tracker.applied$ },
+      ...options,
+      stop$,
+      applied$: tracker.applied$,
       openStore: () => this.openStore(),
       config: () => tracker.current.config,
       currentTerm: () => tracker.current.term,

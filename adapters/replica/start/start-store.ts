@@ -44,7 +44,9 @@ export function viewsOf<S>(store: ReplicaStore<S>): () => StartStore<S> {
     return {
       ...store,
       recovered: {
-        ...{ ...recovered, ...hardState, ...(isBehind && { lostPosition: lost }) },
+        ...recovered,
+        ...hardState,
+        ...(isBehind && { lostPosition: lost }),
         generation: recovered.generation + lost.index * generationsPerEntry,
       },
       // The core takes the term for saved, and a log must not be of a later term than its store.
@@ -54,8 +56,11 @@ export function viewsOf<S>(store: ReplicaStore<S>): () => StartStore<S> {
         ),
         store.storage,
       ),
-      ...{ isOutdated: mark !== null && samePosition(mark, origin), setLostPosition },
-      ...{ peerLogs: new Map(), savePeerLogs: () => undefined, close: () => Promise.resolve() },
+      isOutdated: mark !== null && samePosition(mark, origin),
+      setLostPosition,
+      peerLogs: new Map(),
+      savePeerLogs: () => undefined,
+      close: () => Promise.resolve(),
     };
   };
 }

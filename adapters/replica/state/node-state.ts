@@ -40,7 +40,8 @@ export interface NodeState<S> {
 /** Throws the ConfigError that `nodeState` would throw later. */
 export function validateStateOptions({ limits, snapshotEvery }: NodeOptions): void {
   stateMachineSettings({
-    ...{ initialState: null, reducer: () => ({ state: null, result: null }) },
+    initialState: null,
+    reducer: () => ({ state: null, result: null }),
     ...(limits && { limits }),
     ...(snapshotEvery !== undefined && { snapshotEvery }),
   });

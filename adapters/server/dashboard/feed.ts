@@ -131,14 +131,32 @@ export class DashboardFeed {
     const { id: node, cluster, pid, role, term, leader, ...rest } = status;
     const { commit, applied, keys, members, paused, writeMs, notice, health, history } = rest;
     return {
-      ...{ type: 'status', canList: true, at: this.now(), node, cluster, pid, role, term, leader },
+      type: 'status',
+      canList: true,
+      at: this.now(),
+      node,
+      cluster,
+      pid,
+      role,
+      term,
+      leader,
       ...(this.options.isApp === true && { isApp: true, canBrowse: true, keepsErrors: true }),
       ...(this.options.isApp === true && { canHold: true, isHeld: status.isHeld === true }),
       ...(procedures && { procedures: busiest(procedures) }),
       ...(status.triggers && { triggers: status.triggers }),
       ...(keys !== undefined && { keys }),
-      ...{ commit, applied, members, config, log: log ?? emptyLog, paused, writeMs },
-      ...{ peers, load, notice, health, history },
+      commit,
+      applied,
+      members,
+      config,
+      log: log ?? emptyLog,
+      paused,
+      writeMs,
+      peers,
+      load,
+      notice,
+      health,
+      history,
     };
   }
 

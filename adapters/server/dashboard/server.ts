@@ -50,7 +50,9 @@ export interface DashboardServerOptions {
 }
 
 const defaultLimits: DashboardLimits = Object.freeze({
-  ...{ pages: 64, requests: 256, unreadBytes: 1 << 20 },
+  pages: 64,
+  requests: 256,
+  unreadBytes: 1 << 20,
 });
 
 /** A list counts as this many requests, because it reads many values. */
@@ -67,7 +69,8 @@ export function dashboardServer(
   const socket$ = acceptSockets(server, {
     path: dashboardPath,
     maxPayload: Math.max(maxRequestBytes, recordBytes),
-    ...{ maxSockets: limits.pages, refuse: (request) => refusalOf(request, options) },
+    maxSockets: limits.pages,
+    refuse: (request) => refusalOf(request, options),
     identify: options.identify,
   });
   return socket$.pipe(
@@ -112,7 +115,8 @@ export function framesOf(
   if (address === undefined) return EMPTY;
   return new Observable((subscriber) => {
     const socket = openSocket(`${address}${dashboardPath}`, [dashboardProtocol], tls, {
-      ...{ perMessageDeflate: false, handshakeTimeout: 1500 },
+      perMessageDeflate: false,
+      handshakeTimeout: 1500,
     });
     if (request) socket.on('open', () => socket.send(JSON.stringify(request)));
     socket.on('message', (data) => subscriber.next((data as Buffer).toString()));
@@ -137,9 +141,9 @@ class Page {
     const { pingMs = 10_000 } = options;
     const node = new URLSearchParams(request.url?.split('?')[1]).get('node');
     const onEnd = (): void => socket.close(closeCode.tryAgainLater, 'the node does not answer');
-    this.frames = options.frame$(node).subscribe({
-      ...{ next: (frame) => this.send(frame), error: onEnd, complete: onEnd },
-    });
+    this.frames = options
+      .frame$(node)
+      .subscribe({ next: (frame) => this.send(frame), error: onEnd, complete: onEnd });
     this.frames.add(
       pulse(socket, request.socket, { pingMs, scheduler: asyncScheduler }).subscribe({
         error: () => socket.terminate(),

@@ -48,8 +48,11 @@ export class MessageGroups {
 const maxSamples = 512;
 
 export const noLoad: Load = Object.freeze({
-  ...{ elapsedMs: 0, answered: 0, failed: 0 },
-  ...{ medianMs: null, p99Ms: null },
+  elapsedMs: 0,
+  answered: 0,
+  failed: 0,
+  medianMs: null,
+  p99Ms: null,
 });
 
 /** Counts requests, and samples their response times. */

@@ -47,7 +47,9 @@ export async function readAcknowledged(folder: string): Promise<Noted> {
   const [number = 0, commitIndex = 0] = [0, 1].map((at) => numberAt(bytes, at));
   const [peerLogs = [], marks] = linesOf(bytes.subarray(2 * checkedBytes));
   return {
-    ...{ number, commitIndex, peerLogs: new Map(peerLogs as [NodeId, PeerLog][]) },
+    number,
+    commitIndex,
+    peerLogs: new Map(peerLogs as [NodeId, PeerLog][]),
     ...(marks !== undefined && { marks: marks as ReplayMarks }),
   };
 }

@@ -169,7 +169,11 @@ async function openStore<C, S>(
   const generation = Math.max(before?.generation ?? 0, lost.index * generationsPerEntry) + 1;
   const entries = content.log.entries();
   const recovered = {
-    ...{ generation, ...hardState, snapshot, entries, commitIndex },
+    generation,
+    ...hardState,
+    snapshot,
+    entries,
+    commitIndex,
     ...(least.index > 0 && { lostPosition: least }),
   };
   try {
@@ -185,7 +189,11 @@ async function openStore<C, S>(
   if (isCut) await markAsCut(folder);
   const writer = await SegmentWriter.open(folder, segmentBytes, end);
   const log = new DiskLog({
-    ...{ folder, commands, writer, reader, snapshots },
+    folder,
+    commands,
+    writer,
+    reader,
+    snapshots,
     content: content.withoutCommands(),
   });
   let acknowledged: Acknowledged | null = null;

@@ -19,9 +19,19 @@ export type LockOrigin = string;
 
 /** The types of statfs(2). */
 const networkTypes: readonly number[] = Object.values({
-  ...{ nfs: 0x6969, smb: 0x517b, cifs: 0xff534d42, smb2: 0xfe534d42, ceph: 0xc36400 },
-  ...{ afs: 0x5346414f, kafs: 0x6b414653, lustre: 0xbd00bd0, gpfs: 0x47504653 },
-  ...{ gfs2: 0x1161970, ocfs2: 0x7461636f, beegfs: 0x19830326, panfs: 0xaad7aaea },
+  nfs: 0x6969,
+  smb: 0x517b,
+  cifs: 0xff534d42,
+  smb2: 0xfe534d42,
+  ceph: 0xc36400,
+  afs: 0x5346414f,
+  kafs: 0x6b414653,
+  lustre: 0xbd00bd0,
+  gpfs: 0x47504653,
+  gfs2: 0x1161970,
+  ocfs2: 0x7461636f,
+  beegfs: 0x19830326,
+  panfs: 0xaad7aaea,
 });
 const fuseType = 0x65735546;
 

@@ -111,8 +111,16 @@ if (!isMainThread && workerData === threadName) {
 
 function noTotals(): Totals {
   return {
-    ...{ seeds: 0, virtualMs: 0, elections: 0, commits: 0, commands: 0, reads: 0, messages: 0 },
-    ...{ faults: noFaults(), digest: [0, 0], violation: null },
+    seeds: 0,
+    virtualMs: 0,
+    elections: 0,
+    commits: 0,
+    commands: 0,
+    reads: 0,
+    messages: 0,
+    faults: noFaults(),
+    digest: [0, 0],
+    violation: null,
   };
 }
 

@@ -29,7 +29,10 @@ export class FaultyAppCluster<A extends App> extends AppCluster<A> {
     const draw = (): number => random.next();
     const [rate, jitterMs] = [random.oneOf(0.002, 0.01, 0.05), random.oneOf(2, 10, 30)];
     super(app, {
-      ...{ scheduler, now, onError, snapshotEvery: { entries: 50 } },
+      scheduler,
+      now,
+      onError,
+      snapshotEvery: { entries: 50 },
       writeMs: { a: random.between(1, 10), b: random.between(1, 10), c: random.between(1, 10) },
       link: () =>
         pipe(

@@ -135,7 +135,9 @@ export class SimulatedNetwork {
           history.add(to, 'S', () => describeSnapshot(from, term, snapshot));
           return {
             type: 'snapshotReceived',
-            ...{ from, term, snapshot: unpackSnapshot(bytes, byteCodec) },
+            from,
+            term,
+            snapshot: unpackSnapshot(bytes, byteCodec),
           };
         });
       });

@@ -118,7 +118,9 @@ export class Member<State, Command, Result> {
     const machine = parts.stateMachine(id, scheduler);
     const [subscription, stop$] = [new Subscription(), new Subject<void>()];
     const running: Running<State, Command, Result> = {
-      ...{ machine, subscription, stop$ },
+      machine,
+      subscription,
+      stop$,
       inject: () => undefined,
     };
     this.running = running;

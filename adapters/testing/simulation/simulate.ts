@@ -106,7 +106,12 @@ function planOf<State, Command, Result>(
   }
   if (nodes < 1 || nodes > 7) throw new RangeError(`nodes must be from 1 to 7, got ${nodes}`);
   return {
-    ...{ seed, nodes, steps, faults, without, keepsHistory: true },
+    seed,
+    nodes,
+    steps,
+    faults,
+    without,
+    keepsHistory: true,
     application: applicationOf(options),
     core: options.core ?? null,
     openStore: options.openStore ?? null,
@@ -143,10 +148,18 @@ async function runOnce<State, Command, Result>(
   }
   const { reads, ...outcomes } = operations.counts;
   return {
-    ...{ seed, steps: stepsTaken, virtualMs: time.now, elections: checker.elections },
-    ...{ commits: checker.commits.lastIndex, commands: operations.applied, reads, outcomes },
+    seed,
+    steps: stepsTaken,
+    virtualMs: time.now,
+    elections: checker.elections,
+    commits: checker.commits.lastIndex,
+    commands: operations.applied,
+    reads,
+    outcomes,
     endings: outcomes,
-    ...{ messages: network.messages, faults: decisions.counts, digest },
+    messages: network.messages,
+    faults: decisions.counts,
+    digest,
   };
 }
 

@@ -76,7 +76,9 @@ function say(line) {
 }
 
 const node = startApp(journal, {
-  ...{ id, folder: data, timeoutMs: randomInt(500, 5000) },
+  id,
+  folder: data,
+  timeoutMs: randomInt(500, 5000),
   nodes: Object.fromEntries(values.peers.split(',').map((each) => each.split('='))),
   onDisk: values['on-disk'],
   snapshotEvery: { entries: Number(values['snapshot-every']) },

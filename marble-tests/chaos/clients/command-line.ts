@@ -15,7 +15,10 @@ import { timeoutMs } from './client-interface.js';
 
 /** Fewer calls, because each starts a process. */
 export const commandLine: ClientInterface = {
-  ...{ name: 'command line', sequences: 1, maxConcurrent: 1, maxPauseMs: 500 },
+  name: 'command line',
+  sequences: 1,
+  maxConcurrent: 1,
+  maxPauseMs: 500,
   open: (options) => new CommandLineConnection(options),
 };
 

@@ -15,7 +15,11 @@ import { NodeRotation } from './client-interface.js';
 export type OpenPage = (address: string) => Promise<DashboardPage | null>;
 
 export const dashboardForm = (openPage: OpenPage): ClientInterface => ({
-  ...{ name: 'page', sequences: 2, maxConcurrent: 2, maxPauseMs: 60, onlyPutAndGet: true },
+  name: 'page',
+  sequences: 2,
+  maxConcurrent: 2,
+  maxPauseMs: 60,
+  onlyPutAndGet: true,
   open: (options) => new DashboardConnection(options, openPage),
 });
 

@@ -18,7 +18,10 @@ import type {
 import { timeoutMs, NodeRotation } from './client-interface.js';
 
 export const http: ClientInterface = {
-  ...{ name: 'http', sequences: 2, maxConcurrent: 1, maxPauseMs: 60 },
+  name: 'http',
+  sequences: 2,
+  maxConcurrent: 1,
+  maxPauseMs: 60,
   open: (options) => new HttpConnection(options),
 };
 

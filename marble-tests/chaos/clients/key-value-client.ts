@@ -13,7 +13,10 @@ import type {
 import { timeoutMs } from './client-interface.js';
 
 export const typedClient: ClientInterface = {
-  ...{ name: 'typed', sequences: 2, maxConcurrent: 1, maxPauseMs: 60 },
+  name: 'typed',
+  sequences: 2,
+  maxConcurrent: 1,
+  maxPauseMs: 60,
   open: (options) => new TypedConnection(options),
 };
 

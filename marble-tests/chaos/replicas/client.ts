@@ -120,7 +120,10 @@ export class ReplicaClient {
     const { lowerBounds } = this.shared.states;
     const { newest: since } = lowerBounds;
     const command: Identified = {
-      ...{ id: this.nextId(), type, key, since },
+      id: this.nextId(),
+      type,
+      key,
+      since,
       ...(typeof value === 'string' && { value }),
       ...(expected !== undefined && { expected }),
     };

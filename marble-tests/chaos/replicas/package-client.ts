@@ -41,7 +41,9 @@ export class PackageClient {
     this.close();
     this.urls = urls;
     this.client = client(urls, {
-      ...{ cluster: 'replica', timeoutMs: callTimeoutMs, connectTimeoutMs: 500 },
+      cluster: 'replica',
+      timeoutMs: callTimeoutMs,
+      connectTimeoutMs: 500,
       webSocket: WebSocket,
     });
     return this.client;

@@ -12,7 +12,10 @@ export function partsWith(alarm, version = 1, places = new Map()) {
   return {
     keys: { initialState, reducer: reducerWith(alarm, version, places) },
     tasks: withEffects(counter, () => true),
-    ...{ locks, jobs, rates, settings },
+    locks,
+    jobs,
+    rates,
+    settings,
   };
 }
 

@@ -33,8 +33,16 @@ const text = { type: 'string' };
 const { values } = parseArgs({
   allowPositionals: true,
   options: {
-    ...{ id: text, data: text, listen: text, peers: text, join: text, trace: text },
-    ...{ alone: { type: 'boolean' }, 'snapshot-every': text, 'trace-limit': text, record: text },
+    id: text,
+    data: text,
+    listen: text,
+    peers: text,
+    join: text,
+    trace: text,
+    alone: { type: 'boolean' },
+    'snapshot-every': text,
+    'trace-limit': text,
+    record: text,
   },
 });
 const { id, data, listen } = values;
@@ -73,7 +81,9 @@ function inquire() {
 }
 
 const node = replica({
-  ...{ id, folder: data, ...versionsWith(alarm, Number(process.env.REDUCER ?? 1)) },
+  id,
+  folder: data,
+  ...versionsWith(alarm, Number(process.env.REDUCER ?? 1)),
   nodes: { ...Object.fromEntries(others), ...initialNodes },
   ...(contacts.length > 0 && { initialVoters: [] }),
   addressOf: (peer) => keys.state.nodes[peer] ?? book.addressOf(peer),

@@ -12,7 +12,10 @@ const path = join(tmpdir(), `rxraft-fuzz-${process.pid}.backup`);
 process.on('exit', () => rmSync(path, { force: true }));
 
 const head = {
-  ...{ format: 'rxraft backup 1', cluster: 'x', index: 7, term: 2 },
+  format: 'rxraft backup 1',
+  cluster: 'x',
+  index: 7,
+  term: 2,
   time: '2026-01-02T03:04:05.678Z',
 };
 const pieces = Buffer.from([0, 0, 0, 2, 1, 2, 0, 0, 0, 1, 3]);

@@ -41,8 +41,18 @@ const frames: readonly unknown[] = [
   [pack(requests[0]), value],
 ];
 const status = {
-  ...{ id: 'a', cluster: 'x', address: 'h:1', pid: 1, role: 'leader', term: 1, leader: 'a' },
-  ...{ commit: 1, applied: 1, members: { a: 'h:1' }, voters: ['a'], nonVoters: [] },
+  id: 'a',
+  cluster: 'x',
+  address: 'h:1',
+  pid: 1,
+  role: 'leader',
+  term: 1,
+  leader: 'a',
+  commit: 1,
+  applied: 1,
+  members: { a: 'h:1' },
+  voters: ['a'],
+  nonVoters: [],
 };
 const upgraded = upgradedStore();
 const answers: readonly unknown[] = [

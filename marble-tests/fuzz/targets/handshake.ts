@@ -10,7 +10,12 @@ import { forBytes, Violation } from '../target.js';
 import { mutateBytes, mutateValue } from '../mutate.js';
 
 const hello: Hello = {
-  ...{ cluster: 'ours', from: 'b', to: 'a', use: 'messages', token: 't', voters: '' },
+  cluster: 'ours',
+  from: 'b',
+  to: 'a',
+  use: 'messages',
+  token: 't',
+  voters: '',
 };
 const seeds: readonly unknown[] = [
   JSON.parse(encodeHello(hello)),

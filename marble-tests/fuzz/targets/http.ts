@@ -60,7 +60,11 @@ export const httpTarget: FuzzTarget<HttpInput> = {
     };
     const [route] = storeRoutes(() => ({ ask: answer, hasTransactions: false, watch: () => null }));
     const reply = await route.handle({
-      ...{ who: anonymous(), method, rest: path.slice('/kv/'.length), query, headers },
+      who: anonymous(),
+      method,
+      rest: path.slice('/kv/'.length),
+      query,
+      headers,
       body: Buffer.from(body),
     });
     if (!(reply.status >= 200 && reply.status < 600))

@@ -10,7 +10,10 @@ import { messages, snapshots } from '../samples.js';
 const inputs: readonly Input<Bytes, Bytes>[] = [
   ...messages.map((message) => ({ type: 'received' as const, message })),
   ...snapshots.map((snapshot) => ({
-    ...{ type: 'snapshotReceived' as const, from: 'b', term: 5, snapshot },
+    type: 'snapshotReceived' as const,
+    from: 'b',
+    term: 5,
+    snapshot,
   })),
 ];
 

@@ -18,15 +18,19 @@ import { marbles } from '../../marbles.js';
 type Bytes = Uint8Array;
 
 const status = (): NodeStatus => ({
-  ...{ id: 'a', cluster: 'x', address: 'h:1', pid: 7, role: 'leader', term: 2, leader: 'a' },
-  ...{
-    commit: 1,
-    applied: 1,
-    voters: [],
-    nonVoters: [],
-    keys: 0,
-    members: { a: 'h:1', b: 'h:2', c: 'h:3' },
-  },
+  id: 'a',
+  cluster: 'x',
+  address: 'h:1',
+  pid: 7,
+  role: 'leader',
+  term: 2,
+  leader: 'a',
+  commit: 1,
+  applied: 1,
+  voters: [],
+  nonVoters: [],
+  keys: 0,
+  members: { a: 'h:1', b: 'h:2', c: 'h:3' },
 });
 
 function feedOf(periodMs = 3): DashboardFeed {
@@ -48,12 +52,18 @@ function entries(prev: LogPosition, ...list: LogEntry<Bytes>[]) {
 }
 
 const call = (round: number, count = 0): Message<Bytes> => ({
-  ...{ type: 'appendEntriesCall', from: 'a', term: 2, round, commitIndex: 1 },
+  type: 'appendEntriesCall',
+  from: 'a',
+  term: 2,
+  round,
+  commitIndex: 1,
   entries: entries({ term: 2, index: 1 }, ...Array.from({ length: count }, () => command(3))),
 });
 
 const send = (message: Message<Bytes>): Action<Bytes, Bytes> => ({
-  ...{ type: 'sendMessage', to: 'b', message },
+  type: 'sendMessage',
+  to: 'b',
+  message,
 });
 
 function framesOf(feed: DashboardFeed): { frames: DashboardFrame[]; stop: () => void } {

@@ -55,8 +55,21 @@ class FakeSocket {
 }
 
 const status = (node: string, role: Role, members: Members): StatusFrame => ({
-  ...{ type: 'status', at: 1, node, cluster: 'c', pid: 7, role, term: 2, leader: 'a' },
-  ...{ commit: 0, applied: 0, keys: 0, members, config: noCluster, peers: [], load: noLoad },
+  type: 'status',
+  at: 1,
+  node,
+  cluster: 'c',
+  pid: 7,
+  role,
+  term: 2,
+  leader: 'a',
+  commit: 0,
+  applied: 0,
+  keys: 0,
+  members,
+  config: noCluster,
+  peers: [],
+  load: noLoad,
   log: { last: origin, snapshot: 0, entries: [] },
 });
 

@@ -10,18 +10,43 @@ import { noLoad } from '../../../adapters/server/dashboard/summaries.js';
 import { noCluster } from '../../../lib/cluster-config.js';
 
 const call: Omit<MessagesSeen, 'type' | 'at' | 'peers'> = {
-  ...{ kind: 'append', term: 2, count: 1, rounds: [5, 5], entries: 1, index: 9 },
+  kind: 'append',
+  term: 2,
+  count: 1,
+  rounds: [5, 5],
+  entries: 1,
+  index: 9,
 };
 const sent = (at: number, peers: string[], some: Partial<MessagesSeen> = {}): DashboardEvent => ({
-  ...{ ...call, type: 'sent', at, peers, ...some },
+  ...call,
+  type: 'sent',
+  at,
+  peers,
+  ...some,
 });
 const received = (at: number, from: string, some: Partial<MessagesSeen> = {}): DashboardEvent => ({
-  ...{ ...call, type: 'received', at, peers: [from], ...some },
+  ...call,
+  type: 'received',
+  at,
+  peers: [from],
+  ...some,
 });
 
 const status = (at: number): StatusFrame => ({
-  ...{ type: 'status', at, node: 'a', cluster: '', pid: 1, role: 'follower', term: 1, leader: 'b' },
-  ...{ commit: 0, applied: 0, members: {}, config: noCluster, peers: [], load: noLoad },
+  type: 'status',
+  at,
+  node: 'a',
+  cluster: '',
+  pid: 1,
+  role: 'follower',
+  term: 1,
+  leader: 'b',
+  commit: 0,
+  applied: 0,
+  members: {},
+  config: noCluster,
+  peers: [],
+  load: noLoad,
   log: { last: { term: 0, index: 0 }, snapshot: 0, entries: [] },
 });
 
@@ -125,7 +150,8 @@ describe('a node', () => {
 
 describe('beside a leader with 100 entries, of which 98 are committed', () => {
   const logUpTo = (index: number): StatusFrame['log'] => ({
-    ...{ last: { term: 1, index }, snapshot: 0 },
+    last: { term: 1, index },
+    snapshot: 0,
     entries: [2, 1, 0].map((back) => ({ index: index - back, term: 1, type: 'term', bytes: 0 })),
   });
 

@@ -24,7 +24,11 @@ let running: Counter[];
 
 function start(id: string, options: Partial<ReplicaOptions<number, string, null>> = {}): Counter {
   const node = replica<number, string, null>({
-    ...{ id, nodes, folder: join(folder, id), initialState: 0, timeoutMs: 20_000 },
+    id,
+    nodes,
+    folder: join(folder, id),
+    initialState: 0,
+    timeoutMs: 20_000,
     reducer: (count) => ({ state: count + 1, result: null }),
     onEvent: () => undefined,
     ...options,
@@ -118,8 +122,12 @@ it('reports a second leader of its term, also after the next commit', async () =
     .pipe(
       map(() => ({ type: 'sendMessage', to: 'a', message }) as const),
       websocketNetwork({
-        ...{ cluster: 'replica', id: 'b', sockets: NEVER, peers: () => nodes.a },
-        ...{ commands: byteCodec, snapshots: inlineSnapshots },
+        cluster: 'replica',
+        id: 'b',
+        sockets: NEVER,
+        peers: () => nodes.a,
+        commands: byteCodec,
+        snapshots: inlineSnapshots,
       }),
     )
     .subscribe();

@@ -18,8 +18,20 @@ import type { Message } from '../../../lib/message.js';
 import { marbles } from '../../marbles.js';
 
 const status: NodeStatus = {
-  ...{ id: 'n1', cluster: 'x', address: 'h:1', pid: 1, role: 'leader', term: 2, leader: 'n1' },
-  ...{ commit: 70, applied: 69, keys: 5, bytes: 1234, members: {}, voters: ['n1'], nonVoters: [] },
+  id: 'n1',
+  cluster: 'x',
+  address: 'h:1',
+  pid: 1,
+  role: 'leader',
+  term: 2,
+  leader: 'n1',
+  commit: 70,
+  applied: 69,
+  keys: 5,
+  bytes: 1234,
+  members: {},
+  voters: ['n1'],
+  nonVoters: [],
   archive: { revision: 4095, behindMs: 0, gaps: 0 },
   triggers: [
     { name: 'feed', table: 'orders', phase: 'active', hasMissed: true },
@@ -58,17 +70,31 @@ function node(meter?: Meter) {
 }
 
 const persist = (sequence: number): NodeAction => ({
-  ...{ type: 'persist', sequence, hardState: null, entries: null, snapshot: null },
+  type: 'persist',
+  sequence,
+  hardState: null,
+  entries: null,
+  snapshot: null,
 });
 
 const heartbeat = (round: number): Message<Uint8Array> => ({
-  ...{ type: 'appendEntriesCall', from: 'n1', term: 2, round, commitIndex: 1 },
+  type: 'appendEntriesCall',
+  from: 'n1',
+  term: 2,
+  round,
+  commitIndex: 1,
   entries: emptyEntries(),
 });
 
 const reply = (from: string, round: number): Message<Uint8Array> => ({
-  ...{ type: 'appendEntriesReply', from, term: 2, round, generation: 1, priority: 1 },
-  ...{ refused: false, lastPosition: { term: 2, index: 1 } },
+  type: 'appendEntriesReply',
+  from,
+  term: 2,
+  round,
+  generation: 1,
+  priority: 1,
+  refused: false,
+  lastPosition: { term: 2, index: 1 },
 });
 
 const done = { type: 'result', result: new Uint8Array() } as const;
@@ -166,9 +192,7 @@ describe('/metrics', () => {
   it('has the round trips to the members', async () => {
     const { clock, metrics, text } = node();
     const send = (round: number): void =>
-      metrics.onAction({
-        ...{ type: 'broadcastMessage', to: ['n2', 'n3'], message: heartbeat(round) },
-      });
+      metrics.onAction({ type: 'broadcastMessage', to: ['n2', 'n3'], message: heartbeat(round) });
     send(4);
     clock.ms = 1;
     metrics.onInput({ type: 'received', message: reply('n2', 3) });

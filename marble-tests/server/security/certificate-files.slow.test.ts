@@ -41,7 +41,11 @@ function secret(
 async function verdict(certs: string, client: string): Promise<string> {
   const [a = ''] = await freeAddresses(1);
   const node = replica({
-    ...{ id: 'a', nodes: { a }, folder: join(certs, 'data'), certs, timeoutMs: 20_000 },
+    id: 'a',
+    nodes: { a },
+    folder: join(certs, 'data'),
+    certs,
+    timeoutMs: 20_000,
     initialState: 0,
     reducer: (_: number, state: number) => ({ state, result: null }),
     onWarning: () => undefined,

@@ -39,7 +39,8 @@ import { freeAddresses } from '../../free-addresses.js';
 type Counter = Replica<number, number, number>;
 
 const reducer = (sum: number, by: number): { state: number; result: number } => ({
-  ...{ state: sum + by, result: sum + by },
+  state: sum + by,
+  result: sum + by,
 });
 
 /** The certificates of the cluster, and those of another authority. */
@@ -94,7 +95,9 @@ async function dial(
 }
 
 const withoutCertificate = ({ ca, minVersion, checkServerIdentity }: DialTls): DialTls => ({
-  ...{ ca, minVersion, checkServerIdentity },
+  ca,
+  minVersion,
+  checkServerIdentity,
 });
 
 const add: NodeRequest = { type: 'dispatch', requestId: null, command: Uint8Array.of(1) };

@@ -80,7 +80,10 @@ describe('a client with the prefixes shop/ and é', () => {
   });
   const get = (text: string): Request => ({ type: 'get', key: key(text), stale: true });
   const watch = (text: string): Request => ({
-    ...{ type: 'watch', key: key(text), isPrefix: true, from: null },
+    type: 'watch',
+    key: key(text),
+    isPrefix: true,
+    from: null,
   });
 
   it.each([put('shop/1'), put('é1'), get('shop/'), watch('shop/a')])('may use %j', (request) => {

@@ -34,8 +34,12 @@ export const optionsAt = (
   folder: string,
   options: Partial<DiskStoreOptions<Bytes>> = {},
 ): DiskStoreOptions<Bytes> => ({
-  ...{ folder, cluster: 'acceptance', node: 'a', commands: byteCodec },
-  ...{ segmentBytes: smallSegments, ...options },
+  folder,
+  cluster: 'acceptance',
+  node: 'a',
+  commands: byteCodec,
+  segmentBytes: smallSegments,
+  ...options,
 });
 
 export const openAt = async (folder: string, options: Partial<DiskStoreOptions<Bytes>> = {}) =>

@@ -19,7 +19,10 @@ const filesIn = async (folder: string) =>
   (await readdir(folder)).filter((name) => name.startsWith('snapshot'));
 
 const actionOf = (sequence: number, index: number, data: SnapshotFile) => ({
-  ...({ type: 'persist', sequence, hardState: null, entries: null } as const),
+  type: 'persist' as const,
+  sequence,
+  hardState: null,
+  entries: null,
   snapshot: { position: { term: 0, index }, config: clusterOf(['a']), data },
 });
 

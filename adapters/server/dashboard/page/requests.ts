@@ -85,7 +85,9 @@ export class Requests {
       const id = (this.ids += 1);
       const node = target();
       const end = (outcome: Outcome['outcome'], text: string): Outcome => ({
-        ...{ outcome, text, node: node?.id ?? '' },
+        outcome,
+        text,
+        node: node?.id ?? '',
         elapsedMs: performance.now() - begin,
       });
       if (node === null || node.send === null) return of(end('refused', 'no node responds'));

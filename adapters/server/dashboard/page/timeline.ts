@@ -43,8 +43,16 @@ const maxReceipts = 200;
 const maxDelayMs = 3000;
 
 const unknownNode: LiveView = {
-  ...{ at: -Infinity, state: 'silent', role: 'follower', term: 0, isVoter: true, status: null },
-  ...{ commitIndex: 0, durableIndex: 0, snapshotIndex: 0, log: [] },
+  at: -Infinity,
+  state: 'silent',
+  role: 'follower',
+  term: 0,
+  isVoter: true,
+  status: null,
+  commitIndex: 0,
+  durableIndex: 0,
+  snapshotIndex: 0,
+  log: [],
 };
 
 export class Timeline {
@@ -55,7 +63,10 @@ export class Timeline {
   /** A copy, so that a paused page keeps what it shows. Times are those of `performance.now()`. */
   history(nodes: readonly NodeId[]): History<LiveView> {
     return {
-      ...{ recordedAt: performance.timeOrigin, nodes, events: this.events, timers: new Map() },
+      recordedAt: performance.timeOrigin,
+      nodes,
+      events: this.events,
+      timers: new Map(),
       views: new Map(nodes.map((id) => [id, [...this.line(id).views]])),
       messages: [...this.messages],
     };
@@ -88,8 +99,15 @@ export class Timeline {
       return { term, kind: type, text: 'changed' };
     });
     this.update(id, status.at + this.line(id).offsetMs, {
-      ...{ state: 'up', status, role, term, commitIndex, log, isVoter: isVoter(config, id) },
-      ...{ durableIndex: last.index, snapshotIndex: last.index - log.length },
+      state: 'up',
+      status,
+      role,
+      term,
+      commitIndex,
+      log,
+      isVoter: isVoter(config, id),
+      durableIndex: last.index,
+      snapshotIndex: last.index - log.length,
     });
   }
 
