@@ -5,8 +5,8 @@
  * The bundles are as deep in `dist` as `adapters/cli`, so the command finds its files by the same
  * relative paths. Nothing is minified, so that stack traces keep their names.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
-import { basename, resolve } from 'node:path';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { basename, dirname, resolve } from 'node:path';
 import { build, normalizePath } from 'vite';
 
 const dist = `${normalizePath(resolve('dist'))}/`;
@@ -19,6 +19,13 @@ const sourceMaps = {
       ? { code: readFileSync(file, 'utf8'), map: readFileSync(`${file}.map`, 'utf8') }
       : null,
 };
+
+/** What the `*` in a target of `exports` can stand for. A target without one is a single file. */
+function matchesOf(target) {
+  if (!target.includes('*')) return [''];
+  const modules = readdirSync(dirname(target)).filter((file) => file.endsWith('.js'));
+  return modules.map((file) => basename(file, '.js'));
+}
 
 async function bundle(outDir, input, { ssr, license = false }) {
   const output = {
@@ -51,7 +58,12 @@ async function bundle(outDir, input, { ssr, license = false }) {
 const { exports } = JSON.parse(readFileSync('package.json', 'utf8'));
 const paths = Object.values(exports)
   .filter((target) => target.node !== undefined)
-  .map((target) => [basename(target.node, '.js'), target.default]);
+  .flatMap(({ node, default: file }) =>
+    matchesOf(file).map((name) => [
+      basename(node, '.js').replace('*', name),
+      file.replace('*', name),
+    ]),
+  );
 await bundle(
   'dist/bundles/library',
   { ...Object.fromEntries(paths), program: 'dist/adapters/cli/program.js' },

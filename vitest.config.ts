@@ -8,31 +8,21 @@
  * A file named `*.campaign.*` runs only with `RXRAFT_CAMPAIGN=1`. Without a mode, any quick or slow
  * test can be run by its name.
  */
-import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { playwright } from '@vitest/browser-playwright';
 import type { TestUserConfig } from 'vitest/config';
 import { defineConfig } from 'vitest/config';
 import { chromium } from './marble-tests/browser/chromium.js';
+import { entryPoints } from './marble-tests/entry-points.js';
 import { inCampaign, isCampaign, seed } from './marble-tests/search.js';
-
-const source = (file: string): string => fileURLToPath(new URL(file, import.meta.url));
-
-const { exports } = JSON.parse(readFileSync(source('package.json'), 'utf8')) as {
-  exports: Record<string, string | { readonly default: string }>;
-};
 
 /** Resolves imports of the package to its sources, so that tests can run the code of documents. */
 const resolve = {
-  alias: Object.entries(exports).flatMap(([path, target]) =>
-    typeof target === 'string'
-      ? []
-      : {
-          find: new RegExp(`^rxraft${path.slice(1)}$`),
-          replacement: source(target.default.replace('./dist/', '').replace(/js$/, 'ts')),
-        },
-  ),
+  alias: entryPoints.map(({ path, source }) => ({
+    find: new RegExp(`^rxraft${path.slice(1)}$`),
+    replacement: fileURLToPath(new URL(source, import.meta.url)),
+  })),
 };
 
 const common = {

@@ -8,22 +8,13 @@ import { gzipSync } from 'node:zlib';
 import type { BuildFailure, Metafile } from 'esbuild';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { entryPointsOf } from './entry-points.js';
 import { nodeOnly } from './node-only.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 
-const { exports } = JSON.parse(readFileSync(`${root}/package.json`, 'utf8')) as {
-  exports: Record<string, string | { readonly default: string }>;
-};
-
 /** The sources of the entry points. */
-const entryPoints = new Map(
-  Object.entries(exports).flatMap(([entryPoint, target]) =>
-    typeof target === 'string'
-      ? []
-      : [[entryPoint, target.default.replace('./dist/', './').replace(/\.js$/, '.ts')] as const],
-  ),
-);
+const entryPoints = new Map(entryPointsOf(root).map(({ path, source }) => [path, `./${source}`]));
 
 /** Bundles a module, and returns its size in bytes: minified, gzipped, without rxjs. */
 async function bytesOf(contents: string): Promise<number> {

@@ -2,19 +2,11 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
+import { entryPoints } from './entry-points.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 
 const read = (file: string): string => readFileSync(`${root}/${file}`, 'utf8');
-
-const { exports } = JSON.parse(read('package.json')) as {
-  exports: Record<string, string | { readonly default: string }>;
-};
-
-/** The sources of the entry points. */
-const entryPoints = Object.values(exports).flatMap((target) =>
-  typeof target === 'string' ? [] : [target.default.replace('./dist/', '').replace(/js$/, 'ts')],
-);
 
 /** All error classes of the sources, by name. */
 const errors = ['lib', 'adapters'].flatMap((folder) =>
@@ -24,7 +16,7 @@ const errors = ['lib', 'adapters'].flatMap((folder) =>
     .map(([, name = '']) => name),
 );
 
-it.each([...new Set(entryPoints)])(
+it.each([...new Set(entryPoints.map(({ source }) => source))])(
   '%s exports the errors that it throws or documents',
   async (entryPoint) => {
     expect(errors).toContain('ListenError');

@@ -1,11 +1,6 @@
-/**
- * Keyv's own tests of an adapter, on three processes. The suite depends on sqlite3, which downloads
- * a binary, but never imports it: `overrides` in package.json replaces it.
- */
-import keyvTestSuite, { keyvIteratorTests } from '@keyv/test-suite';
+/** The adapter for Keyv, on three processes. `keyv-suite.campaign.test.ts` has Keyv's own tests. */
 import { Keyv } from 'keyv';
 import { from, lastValueFrom, toArray } from 'rxjs';
-import * as vitest from 'vitest';
 import { afterAll, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { keyValueClient } from '../../adapters/key-value/client.js';
@@ -19,11 +14,6 @@ const adapter = (): KeyvRxraft => new KeyvRxraft(client);
 afterAll(async () => {
   client.close();
   await cleanUp();
-});
-
-describe('@keyv/test-suite', () => {
-  keyvTestSuite(vitest, Keyv, adapter);
-  keyvIteratorTests(vitest, Keyv, adapter);
 });
 
 it.each([

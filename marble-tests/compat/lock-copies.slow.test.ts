@@ -1,6 +1,6 @@
 /** The deprecated lock counts its subscribers across copies of the package. */
 import { expect, it, onTestFinished, vi } from 'vitest';
-import * as own from '../../adapters/compat/recipes/locks.js';
+import * as own from '../../adapters/compat/paths/recipes/locks.js';
 import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';
 import { secondCopy } from '../copies/second-copy.js';
 import { pass, settle } from '../stepped-time.js';

@@ -1,8 +1,8 @@
 /** Data of the first release's recipes in a program with today's. */
 import { describe, expect, it, vi } from 'vitest';
-import { jobs as oldJobs } from '../../adapters/compat/recipes/jobs.js';
-import { locks as oldLocks } from '../../adapters/compat/recipes/locks.js';
-import { rates as oldRates } from '../../adapters/compat/recipes/rate-lease.js';
+import { jobs as oldJobs } from '../../adapters/compat/paths/recipes/jobs.js';
+import { locks as oldLocks } from '../../adapters/compat/paths/recipes/locks.js';
+import { rates as oldRates } from '../../adapters/compat/paths/recipes/rate-lease.js';
 import { jobs } from '../../adapters/recipes/jobs.js';
 import { locks } from '../../adapters/recipes/locks.js';
 import { rates } from '../../adapters/recipes/rates.js';

@@ -2,16 +2,16 @@
 import { ignoreElements, NEVER } from 'rxjs';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { byteCodec } from '../../adapters/codec/values.js';
-import { bareReplica } from '../../adapters/compat/bare-replica.js';
-import { client } from '../../adapters/compat/client.js';
-import { clock } from '../../adapters/compat/clock.js';
+import { bareReplica } from '../../adapters/compat/paths/bare-replica.js';
+import { client } from '../../adapters/compat/paths/client.js';
+import { clock } from '../../adapters/compat/paths/clock.js';
 import { raft } from '../../adapters/compat/core.js';
-import { keyValueClient } from '../../adapters/compat/key-value-client.js';
-import { machine } from '../../adapters/compat/machine.js';
-import { observe } from '../../adapters/compat/observe.js';
+import { keyValueClient } from '../../adapters/compat/paths/key-value-client.js';
+import { machine } from '../../adapters/compat/paths/machine.js';
+import { observe } from '../../adapters/compat/paths/observe.js';
 import type { CallerOptions } from '../../adapters/compat/options.js';
-import { rates } from '../../adapters/compat/recipes/rate-lease.js';
-import { wsNetwork } from '../../adapters/compat/ws-network.js';
+import { rates } from '../../adapters/compat/paths/recipes/rate-lease.js';
+import { wsNetwork } from '../../adapters/compat/paths/ws-network.js';
 import { memoryStore } from '../../adapters/storage/memory-store.js';
 
 afterEach(() => void vi.useRealTimers());

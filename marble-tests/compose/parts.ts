@@ -12,7 +12,7 @@ import { webSocket } from 'rxjs/webSocket';
 import { afterAll, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { valueCodec } from '../../adapters/codec/values.js';
-import { levelStore } from '../../adapters/compat/level/level-store.js';
+import { levelStore } from '../../adapters/compat/paths/level-store.js';
 import type { PeerChannel } from '../../adapters/network/channel/channel-network.js';
 import {
   broadcastChannel,

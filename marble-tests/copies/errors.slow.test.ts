@@ -1,20 +1,15 @@
 /** `instanceof` gives the same answer for an error of another copy of the package. */
-import { readFileSync } from 'node:fs';
 import { build } from 'esbuild';
 import { describe, expect, it } from 'vitest';
+import { entryPointsOf } from '../entry-points.js';
 import { RequestError } from '../../adapters/errors.js';
 import { root, secondCopy } from './second-copy.js';
 
 type ErrorClass = new (...parts: unknown[]) => Error;
 
-const { exports } = JSON.parse(readFileSync(`${root}/package.json`, 'utf8')) as {
-  exports: Record<string, string | { readonly default: string }>;
-};
 // Angular needs its compiler to load. It exports only the errors of `rxraft/app`.
-const entryPoints = Object.entries(exports).flatMap(([path, target]) =>
-  typeof target === 'string' || path === './angular'
-    ? []
-    : { path, file: target.default.replace('./dist/', './').replace(/js$/, 'ts') },
+const entryPoints = entryPointsOf(root).flatMap(({ path, source }) =>
+  path === './angular' ? [] : { path, file: `./${source}` },
 );
 const copies = secondCopy(
   entryPoints.map(({ file }, at) => `export * as m${at} from '${file}';`).join('\n'),

@@ -1,14 +1,12 @@
 /** Node gets the library from a bundle, which must not differ from the single modules. */
 import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { entryPoints } from '../entry-points.js';
 
 const root = new URL('../../', import.meta.url);
 
-const { exports } = JSON.parse(readFileSync(new URL('package.json', root), 'utf8')) as {
-  exports: Record<string, string | { readonly node?: string; readonly default: string }>;
-};
-const targets = Object.values(exports).filter((target) => typeof target !== 'string');
+const targets = entryPoints.map(({ target }) => target);
 
 /** A line for each export, with its own name and the first export that is the same object. */
 function exportsOf(files: readonly (string | undefined)[]): string[] {

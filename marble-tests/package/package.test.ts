@@ -13,6 +13,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
+import { entryPoints } from '../entry-points.js';
 import { nodeOnly } from '../node-only.js';
 import { sized } from '../search.js';
 
@@ -56,12 +57,23 @@ describe('the package', () => {
   });
 
   it('has types for all kinds of module resolution', () => {
-    // Each path takes time, and the deprecated ones have the same form as the others.
-    const old = Object.keys(manifest.exports).filter((path) => path.startsWith('./adapters/'));
-    const options = ['--profile', 'esm-only', '--exclude-entrypoints', ...old.slice(1)];
+    // The tool skips patterns, so one path stands for them.
+    const options = ['--profile', 'esm-only', '--include-entrypoints', './adapters/recipes/jobs'];
     // Each run of the gate compiles the declarations of all paths, below.
     const paths = sized({ gate: ['--entrypoints', '.'], campaign: [] });
     expect(run('attw', '--quiet', '--pack', '.', ...options, ...paths)).toBe('');
+  });
+
+  it('has locked versions that install on this Node without a warning', () => {
+    const args = ['ci', '--dry-run', '--engine-strict', '--ignore-scripts', '--offline'];
+    const cwd = mkdtempSync(join(tmpdir(), 'rxraft-lock-'));
+    for (const name of ['package.json', 'package-lock.json'])
+      writeFileSync(join(cwd, name), read(name));
+    const { status, stderr } = spawnSync('npm', args, { cwd, encoding: 'utf8' });
+    rmSync(cwd, { recursive: true });
+    // light-my-request stays at 6.6, because later versions need a cookie for Node 22.
+    expect(status, stderr).toBe(0);
+    expect(read('package-lock.json')).not.toContain('"deprecated"');
   });
 
   it('has no unused files, exports or dependencies', () => {
@@ -136,7 +148,7 @@ describe('the declarations', () => {
     { about: 'for browsers without the types of Node', types: [], omitted: nodeOnly },
   ])('compile without skipLibCheck, $about', ({ types, omitted }) => {
     const folder = mkdtempSync(join(tmpdir(), 'rxraft-declarations-'));
-    const { dependencies, peerDependencies, exports } = manifest;
+    const { dependencies, peerDependencies } = manifest;
     const modules = Object.keys({ ...dependencies, ...peerDependencies });
     const nodeTypes = ['@types/node', 'undici-types'];
     mkdirSync(join(folder, 'node_modules/rxraft'), { recursive: true });
@@ -148,9 +160,7 @@ describe('the declarations', () => {
     for (const name of ['dist', 'package.json']) {
       symlinkSync(join(root, name), join(folder, 'node_modules/rxraft', name));
     }
-    const names = Object.keys(exports).filter(
-      (path) => ![...omitted, './package.json'].includes(path),
-    );
+    const names = entryPoints.map(({ path }) => path).filter((path) => !omitted.includes(path));
     const lines = names.map((path, at) => `export * as d${at} from 'rxraft${path.slice(1)}';`);
     writeFileSync(join(folder, 'program.mts'), lines.join('\n'));
     const compilerOptions = { types, module: 'nodenext', target: 'es2022' };

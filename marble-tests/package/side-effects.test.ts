@@ -1,7 +1,7 @@
 /** Importing a module opens nothing, also in Jest with jsdom, which lacks some globals. */
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { entryPoints } from '../entry-points.js';
 
 const root = new URL('../../', import.meta.url);
 
@@ -13,10 +13,7 @@ function run(program: string): string {
 }
 
 it('no entry point opens a timer, a port, a socket or a process', () => {
-  const manifest = readFileSync(new URL('package.json', root), 'utf8');
-  const names = Object.keys((JSON.parse(manifest) as { exports: object }).exports)
-    .filter((path) => !path.endsWith('.json'))
-    .map((path) => `rxraft${path.slice(1)}`);
+  const names = entryPoints.map(({ path }) => `rxraft${path.slice(1)}`);
   const output = run(`
     import { createHook } from 'node:async_hooks';
     const handles = /Timeout|Immediate|MESSAGEPORT|WORKER|TCP|UDP|PROCESS|FSEVENT/;

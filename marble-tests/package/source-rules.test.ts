@@ -9,6 +9,7 @@ import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
+import { entryPoints } from '../entry-points.js';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 
@@ -155,17 +156,17 @@ describe('imports point one way', () => {
 
 describe('the package', () => {
   const manifest = JSON.parse(read('package.json')) as {
-    exports: Record<string, string | { types: string; default: string }>;
     bin: Record<string, string>;
   };
 
-  it('exports files that exist, without wildcards', () => {
-    for (const [subpath, target] of Object.entries(manifest.exports)) {
-      if (typeof target === 'string') continue;
-      const source = target.default.replace('./dist/', '').replace(/\.js$/, '.ts');
-      expect(subpath).not.toContain('*');
+  it('exports files that exist, with patterns only for deprecated paths', () => {
+    expect(read('package.json').match(/"[^"]*\*": {/g)).toEqual([
+      '"./adapters/*": {',
+      '"./adapters/recipes/*": {',
+    ]);
+    for (const { path, source, target } of entryPoints) {
       expect(target.types).toBe(target.default.replace(/\.js$/, '.d.ts'));
-      expect(sources('lib', 'adapters'), subpath).toContain(source);
+      expect(sources('lib', 'adapters'), path).toContain(source);
     }
     for (const target of Object.values(manifest.bin)) {
       const source = target.replace('./dist/', '').replace(/\.js$/, '.ts');

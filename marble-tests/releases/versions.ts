@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { inject } from 'vitest';
 import { Run, type RunOptions } from '../cluster/cluster.js';
 import { Nodes } from '../cluster/nodes.js';
+import { entryPointsOf } from '../entry-points.js';
 
 export const commandLine = 'dist/adapters/cli/main.js';
 
@@ -18,13 +19,11 @@ export class Version {
     readonly number: string,
     readonly folder: string,
   ) {
-    const { bin, exports } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as {
+    const { bin } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as {
       bin: { readonly rxraft: string };
-      exports: Record<string, string | { readonly default: string }>;
     };
     this.bin = join(folder, bin.rxraft);
-    for (const [path, target] of Object.entries(exports)) {
-      if (typeof target === 'string') continue;
+    for (const { path, target } of entryPointsOf(folder)) {
       this.entryPoints.set(`rxraft${path.slice(1)}`, join(folder, target.default));
     }
   }

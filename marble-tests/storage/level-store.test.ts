@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { byteCodec } from '../../adapters/codec/values.js';
 import { noteAcknowledged } from '../../adapters/compat/level/acknowledged.js';
-import { levelStore, ownerOf } from '../../adapters/compat/level/level-store.js';
+import { levelStore, ownerOf } from '../../adapters/compat/paths/level-store.js';
 import { migrate } from '../../adapters/compat/level/migrate.js';
 import { storageAcceptance } from '../../adapters/testing/storage-acceptance.js';
 import { cleanUp, temporaryFolder } from '../cluster/cluster.js';

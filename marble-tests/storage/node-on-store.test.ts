@@ -17,7 +17,7 @@ import {
 } from 'rxjs';
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import { byteCodec } from '../../adapters/codec/values.js';
-import { levelStore } from '../../adapters/compat/level/level-store.js';
+import { levelStore } from '../../adapters/compat/paths/level-store.js';
 import { diskStore } from '../../adapters/storage/disk/disk-store.js';
 import { usingStore } from '../../adapters/storage/index.js';
 import { holdLock, indexedDbStore } from '../../adapters/storage/indexed-db-store.js';

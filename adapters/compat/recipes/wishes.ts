@@ -1,7 +1,7 @@
 /** Counts the subscribers that share a lock as one owner. The last one releases it. */
 import { BehaviorSubject, filter, take } from 'rxjs';
 import { shared } from '../../shared.js';
-import type { LockResult } from './locks.js';
+import type { LockResult } from '../paths/recipes/locks.js';
 
 type Word = Promise<LockResult>;
 

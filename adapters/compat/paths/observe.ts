@@ -1,8 +1,8 @@
 /** `rxraft/adapters/observe` of the first release. */
-import * as current from '../reducer/observe.js';
-import { type Codecs, type Reconnecting, renamed } from './options.js';
+import * as current from '../../reducer/observe.js';
+import { type Codecs, type Reconnecting, renamed } from '../options.js';
 
-export type { Observed, ObserverStatus } from '../reducer/observe.js';
+export type { Observed, ObserverStatus } from '../../reducer/observe.js';
 
 export interface ObserveOptions<State, Command, Result>
   extends current.ObserveOptions<State, Command, Result>, Reconnecting {

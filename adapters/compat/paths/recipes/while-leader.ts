@@ -1,8 +1,8 @@
 /** `rxraft/adapters/recipes/while-leader` of the first release. */
 import type { Observable, ObservableInput } from 'rxjs';
 import { distinctUntilChanged, EMPTY, map, switchMap } from 'rxjs';
-import type { Term } from '../../../lib/position.js';
-import type { Part } from './part.js';
+import type { Term } from '../../../../lib/position.js';
+import type { Part } from '../../recipes/part.js';
 
 export interface Leadership {
   readonly term: Term;

@@ -1,26 +1,26 @@
 /** `rxraft/adapters/replica` of the first release. */
 import type { RequestListener } from 'node:http';
-import type * as current from '../reducer/replica.js';
-import type { NetworkEvent } from '../network/network.js';
-import { hostReplica } from '../reducer/host.js';
-import { continueIfAsked, type OnRequest } from '../server/http.js';
-import { hostOptionsOf } from '../server/program-options.js';
-import { firstCodecs } from './first-codecs.js';
-import { FirstMachine } from './first-machine.js';
-import { firstReplica, replicaNames } from './first-replica.js';
-import { type Codecs, currentLimits, type Limits, renamed, withOldNames } from './options.js';
+import type * as current from '../../reducer/replica.js';
+import type { NetworkEvent } from '../../network/network.js';
+import { hostReplica } from '../../reducer/host.js';
+import { continueIfAsked, type OnRequest } from '../../server/http.js';
+import { hostOptionsOf } from '../../server/program-options.js';
+import { firstCodecs } from '../first-codecs.js';
+import { FirstMachine } from '../first-machine.js';
+import { firstReplica, replicaNames } from '../first-replica.js';
+import { type Codecs, currentLimits, type Limits, renamed, withOldNames } from '../options.js';
 
-export * from '../reducer/replica.js';
+export * from '../../reducer/replica.js';
 export {
   /** @deprecated Use `RequestError`. */
   RequestError as MachineError,
-} from '../errors.js';
+} from '../../errors.js';
 export {
   type ChangeFault,
   ChangeRefused,
   type Replica,
   type ReplicaStatus,
-} from './first-replica.js';
+} from '../first-replica.js';
 
 export interface ReplicaOptions<State, Command, Result> extends current.ReplicaOptions<
   State,

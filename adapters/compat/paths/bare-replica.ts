@@ -1,27 +1,27 @@
 /** `rxraft/adapters/bare-replica` of the first release. */
-import { ConfigError } from '../../lib/config.js';
-import type { NodeId } from '../../lib/position.js';
-import type * as current from '../reducer/custom-replica.js';
-import { startCustomReplica } from '../reducer/start-custom.js';
-import { clientExtensions } from '../replica/extensions.js';
-import { startPolicyOf } from '../replica/start/custom-policy.js';
-import { firstCodecs } from './first-codecs.js';
-import { FirstMachine } from './first-machine.js';
-import { firstReplica, type Replica, replicaNames } from './first-replica.js';
+import { ConfigError } from '../../../lib/config.js';
+import type { NodeId } from '../../../lib/position.js';
+import type * as current from '../../reducer/custom-replica.js';
+import { startCustomReplica } from '../../reducer/start-custom.js';
+import { clientExtensions } from '../../replica/extensions.js';
+import { startPolicyOf } from '../../replica/start/custom-policy.js';
+import { firstCodecs } from '../first-codecs.js';
+import { FirstMachine } from '../first-machine.js';
+import { firstReplica, type Replica, replicaNames } from '../first-replica.js';
 import {
   currentConnection,
   type FirstConnection,
   firstRequests,
   type Requests,
-} from './first-requests.js';
-import { type Codecs, currentLimits, type Limits, renamed, withOldNames } from './options.js';
+} from '../first-requests.js';
+import { type Codecs, currentLimits, type Limits, renamed, withOldNames } from '../options.js';
 
-export * from './custom-replica.js';
+export * from '../custom-replica.js';
 export {
   /** @deprecated Use `RequestError`. */
   RequestError as MachineError,
-} from '../errors.js';
-export { type ChangeFault, ChangeRefused, type Replica } from './first-replica.js';
+} from '../../errors.js';
+export { type ChangeFault, ChangeRefused, type Replica } from '../first-replica.js';
 
 /** @deprecated Use `CustomReplica`. */
 export interface BareReplica<State, Command, Result> extends Replica<State, Command, Result> {

@@ -5,7 +5,7 @@ import { errorMessage } from '../../errors.js';
 import type { Channel, Listener, PeerChannel } from '../../network/channel/options.js';
 import { valueCodec } from '../../codec/values.js';
 import { backoffMs } from '../../network/network.js';
-import { encodeGreeting, faultOfWelcome } from './handshake.js';
+import { encodeGreeting, faultOfWelcome } from '../relay/handshake.js';
 
 export interface RelayedChannelOptions {
   readonly url: string;

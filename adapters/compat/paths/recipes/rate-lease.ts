@@ -1,7 +1,7 @@
 /** The rate limits of the first release. Its logs need this reducer: today's has another state. */
-import { requireStorableName } from '../../recipes/slices.js';
-import type { Part } from './part.js';
-import type { Slice } from '../../recipes/slices.js';
+import { requireStorableName } from '../../../recipes/slices.js';
+import type { Part } from '../../recipes/part.js';
+import type { Slice } from '../../../recipes/slices.js';
 
 export type Rates = Readonly<Record<string, readonly [number, number]>>;
 

@@ -1,13 +1,13 @@
 /** `rxraft/adapters/client` of the first release. */
-import * as current from '../reducer/client.js';
-import { firstCodecs } from './first-codecs.js';
-import { callerNames, type CallerOptions, type Codecs, renamed } from './options.js';
+import * as current from '../../reducer/client.js';
+import { firstCodecs } from '../first-codecs.js';
+import { callerNames, type CallerOptions, type Codecs, renamed } from '../options.js';
 
-export * from '../reducer/client.js';
+export * from '../../reducer/client.js';
 export {
   /** @deprecated Use `RequestError`. */
   RequestError as MachineError,
-} from '../errors.js';
+} from '../../errors.js';
 
 export interface ClientOptions<Command, Result> extends CallerOptions {
   readonly codecs?: Codecs<never, Command, Result>;

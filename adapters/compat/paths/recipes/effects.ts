@@ -1,9 +1,9 @@
 /** `rxraft/adapters/recipes/effects` of the first release. */
 import type { Observable } from 'rxjs';
-import * as current from '../../recipes/effects.js';
-import { currentPart, type Part } from './part.js';
+import * as current from '../../../recipes/effects.js';
+import { currentPart, type Part } from '../../recipes/part.js';
 
-export * from '../../recipes/effects.js';
+export * from '../../../recipes/effects.js';
 
 /** @deprecated Use `effects` of `rxraft/recipes`. */
 export function effects<State, Command, Result>(

@@ -8,7 +8,7 @@ import type { NodeId } from '../../../lib/position.js';
 import { frameOf } from '../../network/channel/frames.js';
 import { valueCodec } from '../../codec/values.js';
 import type { HandshakeFault, NetworkEvent } from '../../network/network.js';
-import { aliveWord, greetingOf, welcomeWord } from './handshake.js';
+import { aliveWord, greetingOf, welcomeWord } from '../relay/handshake.js';
 import { pulse } from '../../network/websocket/connection.js';
 import {
   encodeRejection,

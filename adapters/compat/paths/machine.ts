@@ -1,18 +1,18 @@
 /** `rxraft/adapters/machine` of the first release. */
-import * as current from '../state-machine/state-machine.js';
-import { currentLimits, limitNames, type Limits, withOldNames } from './options.js';
+import * as current from '../../state-machine/state-machine.js';
+import { currentLimits, limitNames, type Limits, withOldNames } from '../options.js';
 
-export type * from './first-types.js';
-export * from '../state-machine/state-machine.js';
+export type * from '../first-types.js';
+export * from '../../state-machine/state-machine.js';
 export {
   /** @deprecated Use `RequestError`. */
   RequestError as MachineError,
-} from '../errors.js';
+} from '../../errors.js';
 export {
   /** @deprecated Use `StateMachine`. */
   type StateMachine as Machine,
-} from '../state-machine/state-machine.js';
-export type { MachineLimits } from './options.js';
+} from '../../state-machine/state-machine.js';
+export type { MachineLimits } from '../options.js';
 
 export interface MachineOptions<
   State,

@@ -1,11 +1,11 @@
 /** `rxraft/adapters/ws-network` of the first release. */
-import * as current from '../network/websocket/websocket-network.js';
-import type { Adapters } from '../../lib/loop.js';
-import { encodedSnapshots } from '../codec/snapshot-store.js';
-import type { Codec } from '../codec/values.js';
-import { type Reconnecting, renamed, withOldNames } from './options.js';
+import * as current from '../../network/websocket/websocket-network.js';
+import type { Adapters } from '../../../lib/loop.js';
+import { encodedSnapshots } from '../../codec/snapshot-store.js';
+import type { Codec } from '../../codec/values.js';
+import { type Reconnecting, renamed, withOldNames } from '../options.js';
 
-export * from '../network/websocket/websocket-network.js';
+export * from '../../network/websocket/websocket-network.js';
 
 export interface WsNetworkOptions<C, S>
   extends Omit<current.WebsocketNetworkOptions<C, S>, 'snapshots'>, Reconnecting {

@@ -1,12 +1,12 @@
 /** `rxraft/adapters/key-value-client` of the first release. */
-import * as current from '../key-value/client.js';
-import { callerNames, type CallerOptions, renamed } from './options.js';
+import * as current from '../../key-value/client.js';
+import { callerNames, type CallerOptions, renamed } from '../options.js';
 
-export * from '../key-value/client.js';
+export * from '../../key-value/client.js';
 export {
   /** @deprecated Use `RequestError`. */
   RequestError as MachineError,
-} from '../errors.js';
+} from '../../errors.js';
 
 /** @deprecated Use `keyValueClient` of `rxraft/key-value`. */
 export function keyValueClient<Key, Value>(

@@ -13,14 +13,14 @@ import type { Identity } from '../../storage/records.js';
 import { headKey, openHead } from '../../storage/records.js';
 import type { Store } from '../../storage/store.js';
 import { StoreError } from '../../storage/store.js';
-import { noteAcknowledged, requireAcknowledged } from './acknowledged.js';
-import type { Database } from './database.js';
-import { identityOf, levelErrorOf, openDatabase } from './database.js';
+import { noteAcknowledged, requireAcknowledged } from '../level/acknowledged.js';
+import type { Database } from '../level/database.js';
+import { identityOf, levelErrorOf, openDatabase } from '../level/database.js';
 
 export { ConfigError } from '../../../lib/config.js';
 export type { StoreFault } from '../../storage/store.js';
 export { StoreError } from '../../storage/store.js';
-export type { Database } from './database.js';
+export type { Database } from '../level/database.js';
 
 export interface LevelStoreOptions<C, S> {
   /** The node's own folder. It is created if it does not exist. */

@@ -1,7 +1,7 @@
 /** `rxraft/adapters/codec` of the first release. */
-import * as current from '../codec/index.js';
+import * as current from '../../codec/index.js';
 
-export * from '../codec/index.js';
+export * from '../../codec/index.js';
 export {
   /** @deprecated Import it from `rxraft/codec`. */
   byteCodec,
@@ -9,8 +9,8 @@ export {
   textCodec,
   /** @deprecated Import it from `rxraft/codec`. */
   valueCodec,
-} from '../codec/index.js';
-export { packEntries, packSnapshot, unpackEntries, unpackSnapshot } from '../codec/entries.js';
+} from '../../codec/index.js';
+export { packEntries, packSnapshot, unpackEntries, unpackSnapshot } from '../../codec/entries.js';
 
 /** @deprecated Write a `Codec` of your own. This one takes only bytes that `read` accepts. */
 export function readable(read: (bytes: Uint8Array) => unknown): current.Codec<Uint8Array> {

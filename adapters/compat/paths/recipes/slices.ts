@@ -1,12 +1,12 @@
 /** `rxraft/adapters/recipes/slices` of the first release. */
-import * as current from '../../recipes/slices.js';
-import { currentPart, type Part } from './part.js';
+import * as current from '../../../recipes/slices.js';
+import { currentPart, type Part } from '../../recipes/part.js';
 
-export type { Slice, SliceCommand, SlicesState } from '../../recipes/slices.js';
+export type { Slice, SliceCommand, SlicesState } from '../../../recipes/slices.js';
 export {
   /** @deprecated Import it from `rxraft/recipes`. */
   slices,
-} from '../../recipes/slices.js';
+} from '../../../recipes/slices.js';
 
 type Slices = Parameters<typeof current.slices>[0];
 

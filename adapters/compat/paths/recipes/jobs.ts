@@ -1,9 +1,9 @@
 /** The jobs of the first release. Its logs need this reducer: today's has another state. */
 import type { Observable, ObservableInput } from 'rxjs';
 import { concatMap, EMPTY, from, mergeMap } from 'rxjs';
-import { requireStorableName } from '../../recipes/slices.js';
-import type { Part } from './part.js';
-import type { Slice } from '../../recipes/slices.js';
+import { requireStorableName } from '../../../recipes/slices.js';
+import type { Part } from '../../recipes/part.js';
+import type { Slice } from '../../../recipes/slices.js';
 
 export type Jobs = Readonly<Record<string, number>>;
 

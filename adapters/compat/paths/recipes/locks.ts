@@ -1,5 +1,5 @@
 /** The locks of the first release. Its logs need this reducer: today's has another state. */
-import { withPurpose } from '../../replica/requests/purpose.js';
+import { withPurpose } from '../../../replica/requests/purpose.js';
 import type { Observable } from 'rxjs';
 import {
   catchError,
@@ -19,10 +19,10 @@ import {
   takeWhile,
   tap,
 } from 'rxjs';
-import { requireStorableName } from '../../recipes/slices.js';
-import type { Part } from './part.js';
-import type { Slice } from '../../recipes/slices.js';
-import { wishesOf } from './wishes.js';
+import { requireStorableName } from '../../../recipes/slices.js';
+import type { Part } from '../../recipes/part.js';
+import type { Slice } from '../../../recipes/slices.js';
+import { wishesOf } from '../../recipes/wishes.js';
 
 export interface Held {
   readonly owner: string;

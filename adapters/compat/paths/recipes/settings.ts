@@ -1,9 +1,9 @@
 /** `rxraft/adapters/recipes/settings` of the first release. */
 import { map } from 'rxjs';
-import * as current from '../../recipes/settings.js';
-import { currentPart, type Part } from './part.js';
+import * as current from '../../../recipes/settings.js';
+import { currentPart, type Part } from '../../recipes/part.js';
 
-export * from '../../recipes/settings.js';
+export * from '../../../recipes/settings.js';
 
 /** @deprecated Use `liveSettings` of `rxraft/recipes`. Here, `value$` emits a default at once. */
 export function liveSettings<T extends object>(

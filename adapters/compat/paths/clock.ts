@@ -1,9 +1,9 @@
 /** `rxraft/adapters/clock` of the first release. */
-import * as current from '../clock/index.js';
-import { withOldNames } from './options.js';
+import * as current from '../../clock/index.js';
+import { withOldNames } from '../options.js';
 
-export type * from './first-types.js';
-export * from '../clock/index.js';
+export type * from '../first-types.js';
+export * from '../../clock/index.js';
 
 export interface ClockOptions extends Omit<current.ClockOptions, 'electionTimeoutMs'> {
   readonly electionTimeoutMs?: { readonly minimum: number; readonly spread: number };
