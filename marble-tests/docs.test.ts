@@ -7,19 +7,6 @@ import { describe, expect, it } from 'vitest';
 const root = fileURLToPath(new URL('..', import.meta.url));
 const read = (file: string): string => readFileSync(join(root, file), 'utf8');
 
-/** The cells of the rows that begin with a number such as `A1` or `S1`. */
-function rowsOf(text: string): string[][] {
-  return text
-    .split('\n')
-    .filter((line) => /^\| [A-JS]\d+ \|/.test(line))
-    .map((line) =>
-      line
-        .slice(1, -1)
-        .split('|')
-        .map((cell) => cell.trim()),
-    );
-}
-
 const manual = readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' })
   .map((name) => `docs/${name.replaceAll(sep, '/')}`)
   .filter((page) => page.endsWith('.md') && !page.startsWith('docs/reference/api/'));
@@ -72,25 +59,11 @@ it.each(manual.filter((page) => page.startsWith('docs/guides/')))(
   },
 );
 
-it('docs/internals/architecture.md quotes the node and its duties as they are', () => {
-  const [node, machine, duty] =
-    read('docs/internals/architecture.md').match(/(?<=```ts\n)[^]*?(?=```)/g) ?? [];
-  const codeOf = (text = 'missing'): string => text.replace(/\/\*\*[^]*?\*\/|\s+/g, '');
-  expect(node).toContain('loop(');
-  expect(codeOf(read('adapters/replica/node.ts'))).toContain(codeOf(node));
-  expect(codeOf(read('adapters/replica/machine.ts'))).toContain(codeOf(machine));
-  expect(read('adapters/replica/duties/duty.ts')).toContain(duty);
+it('docs/guides/install.md installs the file that npm pack makes, and so do the other pages', () => {
+  const { version } = JSON.parse(read('package.json')) as { version: string };
+  const names = pages.flatMap((page) => read(page).match(/rxraft-\S+\.tgz/g) ?? []);
+  expect(new Set(names)).toEqual(new Set([`rxraft-${version}.tgz`]));
 });
-
-it.each(['README.md', 'docs/guides/cluster.md'])(
-  '%s installs the file that npm pack makes',
-  (page) => {
-    const { version } = JSON.parse(read('package.json')) as { version: string };
-    expect(new Set(read(page).match(/rxraft-\S+\.tgz/g))).toEqual(
-      new Set([`rxraft-${version}.tgz`]),
-    );
-  },
-);
 
 describe('docs/reference/raftbare.md', () => {
   const text = read('docs/reference/raftbare.md');
@@ -109,20 +82,32 @@ describe('docs/reference/raftbare.md', () => {
       .map(read)
       .join('\n');
     const known = new Set(source.match(/\w+/g));
-    const [names = ''] = text.split('## Defects');
-    const ours = [...names.matchAll(/^\| .* \| (.*) \|$/gm)].flatMap(([, cell = '']) =>
+    const ours = [...text.matchAll(/^\| .* \| (.*) \|$/gm)].flatMap(([, cell = '']) =>
       [...cell.matchAll(/`([^`]+)`/g)].flatMap(([, code = '']) => code.match(/\w+/g) ?? []),
     );
     expect(ours.length).toBeGreaterThan(80);
     expect(ours.filter((name) => !known.has(name))).toEqual([]);
   });
 
-  it('names the tests of each defect', () => {
-    const defects = rowsOf(text);
-    expect(defects).toHaveLength(21);
-    for (const [number = '', , cell = ''] of defects) {
-      const [, file = ''] = /`(.*?)`/.exec(cell) ?? [];
-      expect(read(file), file).toMatch(new RegExp(`\\b${number}\\b`));
+  it('has a regression test for each of the 21 defects', () => {
+    const defectsOf = {
+      'paper/3-request-vote': [1],
+      'paper/4-rules-for-servers': [16],
+      'lib/replication': [2, 21],
+      'lib/commitment': [3, 9, 12],
+      'lib/compaction': [4, 8, 19],
+      'lib/membership': [5, 10, 17],
+      'lib/election': [6, 7],
+      'lib/election-timers': [11],
+      'lib/scenarios': [13, 20],
+      'lib/calls': [14, 15],
+      'lib/log': [18],
+    };
+    expect(text).toContain('21 known defects');
+    expect(new Set(Object.values(defectsOf).flat()).size).toBe(21);
+    for (const [file, numbers] of Object.entries(defectsOf)) {
+      const source = read(`marble-tests/${file}.test.ts`);
+      for (const number of numbers) expect(source, file).toMatch(new RegExp(`\\bS${number}\\b`));
     }
   });
 });

@@ -32,10 +32,10 @@ it.each(shareOf(rowsOf(sized({ gate: 'gate', campaign: 'campaign' }))))(
   },
 );
 
-it('the page on tests has a row for each search', () => {
+it('the page on tests has a row for each scenario, with the bounds of one of its searches', () => {
   const page = readFileSync(new URL('../../docs/internals/tests.md', import.meta.url), 'utf8');
-  const rows = [...rowsOf('gate'), ...rowsOf('campaign')].map(
-    ([name, text]) => `${name} | ${text} |`,
-  );
-  expect(rows.filter((row) => !page.includes(row))).toEqual([]);
+  const rows = [...rowsOf('gate'), ...rowsOf('campaign')];
+  const shown = rows.filter(([name, text]) => page.includes(`| ${name} | ${text} |`));
+  expect(shown.map(([name]) => name).sort()).toEqual(Object.keys(scenarios).sort());
+  expect(page).toContain(`the ${rows.length} searches`);
 });

@@ -64,7 +64,7 @@ it.each([
 });
 
 describe('a project installs the package', { timeout: 300_000 }, () => {
-  const manual = read('README.md') + read('docs/guides/cluster.md');
+  const manual = read('docs/guides/install.md');
   const commands = [...new Set(manual.match(/\b(npm install|pnpm add|bun add) [^`\n]* rxjs/g))];
   const fromGit = commands.filter((command) => command.includes('$REPO'));
   const tools = project({ allowScripts: { bun: true, pnpm: true } });

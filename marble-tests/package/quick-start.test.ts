@@ -1,7 +1,7 @@
 /**
- * Runs the commands of the README in a copy of the project as a clone has it, and its JavaScript
- * with the package installed as a user installs it. The gate has just run `npm ci`, so there the
- * copy takes its result, and packing builds nothing.
+ * Runs the commands of the README in a copy of the project as a clone has it, and installs the
+ * package as docs/guides/install.md says. The gate has just run `npm ci`, so there the copy takes
+ * its result, and packing builds nothing.
  */
 import type { ChildProcess } from 'node:child_process';
 import { execFileSync, spawn } from 'node:child_process';
@@ -16,13 +16,15 @@ import { isCampaign, sized } from '../search.js';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 const readme = readFileSync(join(root, 'README.md'), 'utf8');
+const page = readFileSync(join(root, 'docs/guides/install.md'), 'utf8');
 
-const blocks = (language: string): string[] =>
-  [...readme.matchAll(new RegExp(`\`\`\`${language}\n([^]*?)\`\`\``, 'g'))].map(
+const blocks = (document: string, language: string): string[] =>
+  [...document.matchAll(new RegExp(`\`\`\`${language}\n([^]*?)\`\`\``, 'g'))].map(
     ([, text = '']) => text,
   );
 
-const [start = '', commands = '', install = ''] = blocks('sh').map((text) => text.trim());
+const [start = '', commands = ''] = blocks(readme, 'sh').map((text) => text.trim());
+const [install = ''] = blocks(page, 'sh');
 
 const env = {
   ...process.env,
@@ -91,7 +93,19 @@ describe('the README', { timeout: sized({ gate: 400_000, campaign: 1_200_000 }) 
     cluster = null;
   });
 
-  it('has a program that prints what its comments say', async () => {
+  it('links to a page for contributors, whose commands pass', () => {
+    const text = readFileSync(join(root, 'docs/CONTRIBUTING.md'), 'utf8');
+    const [ci, one = '', check, ...rest] = blocks(text, 'sh').join('').trim().split(/ *#.*\n?/);
+    expect([ci, check, rest.join('')]).toEqual(['npm ci', 'npm run check', '']);
+    expect(shell(`unset RXRAFT_CAMPAIGN; ${one}`, folder)).toMatch(/Tests +\d+ passed/);
+    // The gate runs the three parts of this script as checks of their own.
+    const { scripts } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
+      scripts: Record<string, string>;
+    };
+    expect(scripts['check']).toBe('npm run lint && npm run types && npm test');
+  });
+
+  it('links to an installation whose program prints what its comments say', async () => {
     const home = temporaryFolder();
     writeFileSync(join(home, 'package.json'), '{ "name": "project", "version": "1.0.0" }');
     shell(`export npm_config_loglevel=error\n${install.replaceAll('../my-app', home)}`, folder);
@@ -100,7 +114,7 @@ describe('the README', { timeout: sized({ gate: 400_000, campaign: 1_200_000 }) 
     expect(sbom).toContain('pkg:npm/ws@');
     if (process.env['SBOM']) writeFileSync(resolve(root, process.env['SBOM']), sbom);
 
-    const program = blocks('js').find((text) => text.includes('replica(')) ?? '';
+    const program = blocks(page, 'js').find((text) => text.includes('replica(')) ?? '';
     const addresses = await freeAddresses(3);
     const here = program.replace(/127\.0\.0\.1:700(\d)/g, (_, n) => addresses[Number(n) - 1] ?? '');
     writeFileSync(join(home, 'counter.mjs'), here);
@@ -115,14 +129,13 @@ describe('the README', { timeout: sized({ gate: 400_000, campaign: 1_200_000 }) 
     expect(shell('node counter.mjs', home)).toContain('the sum is 82');
   });
 
-  it('lists all imports of the package in docs/reference/imports.md', () => {
+  it('lists all imports of the package in docs/guides/install.md', () => {
     const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
       exports: Record<string, unknown>;
     };
     const names = Object.keys(exports)
       .filter((path) => path !== './package.json' && !path.startsWith('./adapters/'))
       .map((path) => `rxraft${path.slice(1)}`);
-    const page = readFileSync(join(root, 'docs/reference/imports.md'), 'utf8');
     const named = [...page.matchAll(/`(rxraft(?:\/[\w-]+)*)`(?=.*\|)/g)].map(([, name]) => name);
     expect(new Set(named)).toEqual(new Set(names));
     const imports = names.map((name) => `import('${name}')`).join(', ');

@@ -20,14 +20,14 @@ afterAll(cleanUp);
 it.each([
   ['deno', 'run --allow-all'],
   ['bun', 'run'],
-])('the program of the README runs on %s', async (runtime, args) => {
+])('the program of docs/guides/install.md runs on %s', async (runtime, args) => {
   const home = temporaryFolder();
   writeFileSync(join(home, 'package.json'), JSON.stringify({ allowScripts: { [runtime]: true } }));
   shell(`npm install --no-save --no-audit ${runtime}`, home);
   symlinkSync(root, join(home, 'node_modules/rxraft'));
   symlinkSync(join(root, 'node_modules/rxjs'), join(home, 'node_modules/rxjs'));
-  const readme = readFileSync(`${root}README.md`, 'utf8');
-  const [, text = ''] = /```js\n(import { replica }[^]*?)```/.exec(readme) ?? [];
+  const page = readFileSync(`${root}docs/guides/install.md`, 'utf8');
+  const [, text = ''] = /```js\n(import { replica }[^]*?)```/.exec(page) ?? [];
   const addresses = await freeAddresses(3);
   const program = text.replace(/127\.0\.0\.1:700(\d)/g, (_, n) => addresses[Number(n) - 1] ?? '');
   writeFileSync(join(home, 'counter.mjs'), program);

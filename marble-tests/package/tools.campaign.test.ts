@@ -5,8 +5,10 @@ import {
   mkdirSync,
   mkdtempSync,
   readFileSync,
+  renameSync,
   rmSync,
   symlinkSync,
+  unlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -60,16 +62,31 @@ beforeAll(async () => {
 
 afterAll(() => rmSync(project, { recursive: true }));
 
+/** Until the test ends, the package is a link into `node_modules/.pnpm`. */
+function moveAsPnpmDoes(): void {
+  const link = join(project, 'node_modules/rxraft');
+  const parent = join(project, 'node_modules/.pnpm/rxraft@file+rxraft.tgz/node_modules');
+  mkdirSync(parent, { recursive: true });
+  renameSync(link, join(parent, 'rxraft'));
+  symlinkSync(join(parent, 'rxraft'), link);
+  onTestFinished(() => {
+    unlinkSync(link);
+    renameSync(join(parent, 'rxraft'), link);
+  });
+}
+
 /** Vitest would obey this word, too, if the name of an environment followed it here. */
 const pragma = '@jest-environment';
 const vmModules = '--experimental-vm-modules';
 
 it.each([
-  { version: 20, flag: '', type: 'cjs' },
-  { version: 20, flag: vmModules, type: 'mjs' },
-  { version: 24, flag: vmModules, type: 'cjs' },
-])('runs under Jest as documented: $type on Node $version $flag', async (mode) => {
-  const page = readFileSync(join(root, 'docs/reference/imports.md'), 'utf8');
+  { version: 20, flag: '', type: 'cjs', layout: 'npm' },
+  { version: 20, flag: '', type: 'cjs', layout: 'pnpm' },
+  { version: 20, flag: vmModules, type: 'mjs', layout: 'npm' },
+  { version: 24, flag: vmModules, type: 'cjs', layout: 'npm' },
+])('runs under Jest as documented: $type on Node $version with $layout $flag', async (mode) => {
+  if (mode.layout === 'pnpm') moveAsPnpmDoes();
+  const page = readFileSync(join(root, 'docs/guides/install.md'), 'utf8');
   for (const [, name = '', code = ''] of page.matchAll(/\/\/ (jest\S+)\n([^]*?)```/g))
     write(name, code);
   const load = mode.type === 'cjs' ? 'require' : 'await import';
