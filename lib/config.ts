@@ -88,7 +88,8 @@ export interface RaftConfig<C = unknown, S = unknown> extends Partial<Recovered<
   /**
    * Send the commit index to followers as soon as all entries are committed, not with the next
    * heartbeat. Followers apply sooner, for one more message per proposal in an idle cluster.
-   * Default true.
+   * With false, the leader answers a single command sooner, but followers can apply it a heartbeat
+   * later. Default true.
    */
   readonly announceCommits?: boolean;
   /**

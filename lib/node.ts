@@ -78,6 +78,43 @@ export interface LogView<C> {
 
 const { isSafeInteger } = Number;
 
+/**
+ * The core that `raft` runs. Give it inputs, take its actions, and carry them out in order.
+ *
+ * @example
+ * ```ts
+ * import { Node, positionedEntries } from 'rxraft';
+ *
+ * const initialVoters = ['a', 'b', 'c'];
+ * const nodes = new Map(initialVoters.map((id) => [id, new Node<string>({ id, initialVoters })]));
+ * export const applied: string[] = [];
+ *
+ * function step(node: Node<string>) {
+ *   for (const action of node.take()) {
+ *     if (action.type === 'persist') {
+ *       node.handle({ type: 'persisted', sequence: action.sequence }); // a real store syncs first
+ *     } else if (action.type === 'sendMessage' || action.type === 'broadcastMessage') {
+ *       for (const to of [action.to].flat()) nodes.get(to)?.receive(action.message);
+ *     } else if (action.type === 'apply') {
+ *       for (const { entry } of positionedEntries(action.entries)) {
+ *         if (entry.type === 'command') applied.push(`${node.id}: ${entry.command}`);
+ *       }
+ *     }
+ *   }
+ * }
+ *
+ * function settle() {
+ *   while ([...nodes.values()].some(({ pending }) => pending.length > 0)) nodes.forEach(step);
+ * }
+ *
+ * settle();
+ * for (const node of nodes.values()) node.handle({ type: 'minimumElapsed' }); // in place of a clock
+ * nodes.get('a')?.timeOut();
+ * settle();
+ * nodes.get('a')?.proposeCommand('hello');
+ * settle(); // applied: 'a: hello', 'b: hello', 'c: hello'
+ * ```
+ */
 export class Node<C = unknown, S = unknown> {
   protected readonly state: State<C, S>;
 

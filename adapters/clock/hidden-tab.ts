@@ -23,7 +23,8 @@ import type { ClockInput } from '../../lib/input.js';
  * `timedOut` of a follower or candidate is dropped. The node still votes. A hidden leader stays the
  * leader until its heartbeats are too slow for the others, and one of them is elected. When the tab
  * becomes visible, the node first waits a whole election timeout for a leader. While all tabs of a
- * cluster are hidden, a failed leader is not replaced.
+ * cluster are hidden, a failed leader is not replaced. A leader can still transfer its leadership
+ * to a hidden node.
  *
  * With a minimum of 4 and a jitter of 0, where `f` sets a follower's timer, `m` is
  * `minimumElapsed`, `t` is `timedOut`:

@@ -168,7 +168,7 @@ function packetOf<C, S>(from: NodeId, to: NodeId, input: Packet<C, S>['input']):
   return { from, to, input };
 }
 
-/** Each packet takes `minimumMs`, and a random part of `spreadMs` more. */
+/** Each packet takes `minimumMs`, and a random part of `jitterMs` more. */
 export interface Latency {
   readonly minimumMs: number;
   /** With it, packets can arrive out of order. Default 0. */

@@ -1,7 +1,7 @@
 /**
  * Storage in a browser: each batch of actions is one IndexedDB transaction with strict durability.
  * A Web Lock ensures that only one page or worker has a database open.
- * docs/guides/browsers.md lists what browsers guarantee.
+ * A browser can delete the database: see "Keep the data" in docs/guides/operator.md.
  */
 import { validateNodeId } from '../../lib/cluster-config.js';
 import { ConfigError } from '../../lib/config.js';
@@ -52,6 +52,10 @@ const recordsPerRead = 128;
  * Opens a database and durably increments its generation. Rejects with a StoreError if it can't be
  * opened or is not complete (see `StoreFault`), and leaves the data unchanged. Rejects with a
  * ConfigError without Web Locks, which browsers only have on https and localhost.
+ *
+ * A browser whose IndexedDB lacks `durability: 'strict'` is refused with a StoreError. After a
+ * reload, `state$` emits the stored state, even while no majority is online. After a power loss,
+ * that state may be older than before, until the cluster has a leader again.
  *
  * @example
  * ```ts

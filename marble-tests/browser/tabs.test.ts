@@ -291,7 +291,7 @@ describe('the standalone relay', () => {
   });
 
   it('serves the operator of the manual', async () => {
-    const program = await bundle('docs/guides/browsers.md', 'function join');
+    const program = await bundle('docs/guides/operator.md', 'function join');
     const join = async (id: string) => {
       const page = await pageWith(program);
       const joined = `program.join('${id}', '${url}')`;

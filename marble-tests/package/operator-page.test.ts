@@ -1,12 +1,10 @@
-/**
- * Runs the guide and the reference of the operator. `cluster/guide.test.ts` runs the last program
- * of the guide.
- */
-import { mkdtempSync, rmSync } from 'node:fs';
+/** Compiles and runs docs/guides/operator.md, and the example in the comment of `Node`. */
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Observable, ObservableInput } from 'rxjs';
 import { firstValueFrom, from, interval, lastValueFrom, map, Subject, zip } from 'rxjs';
+import { marbles } from 'rxjs-marbles';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { clock } from '../../adapters/clock/clock.js';
 import { textCodec } from '../../adapters/codec/index.js';
@@ -17,20 +15,21 @@ import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import type { Store } from '../../adapters/storage/index.js';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
 import { networkAcceptance, storageAcceptance } from '../../adapters/testing/index.js';
-import type { Action, Adapters } from '../../lib/index.js';
+import type { Action, Adapters, Input } from '../../lib/index.js';
 import { clusterOf, loop, raft, selectRole } from '../../lib/index.js';
+import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 
 const page = new Snippets('docs/guides/operator.md', 'operator');
-const reference = new Snippets('docs/reference/operator.md', 'operator');
-const [first = '', compose = '', members = '', store = '', network = ''] = page.programs;
-const [bare = '', diagram = ''] = reference.programs;
+const [first = '', parts = '', compose = '', members = '', ...later] = page.programs;
+// browser/tabs.test.ts runs the program for browsers.
+const [, rtc = '', store = '', network = ''] = later;
 
 afterAll(() => page.remove());
 
-it('the programs of the reference compile', () => {
-  expect(reference.programs).toHaveLength(2);
-  expect(reference.compileErrors()).toEqual([]);
+it('has eight programs that compile', () => {
+  expect(page.programs).toHaveLength(8);
+  expect(page.compileErrors()).toEqual([]);
 });
 
 it('the leader of three nodes adds to the sum', async () => {
@@ -38,8 +37,48 @@ it('the leader of three nodes adds to the sum', async () => {
 });
 
 it('replicates a command without streams', async () => {
+  const source = readFileSync(new URL('../../lib/node.ts', import.meta.url), 'utf8');
+  const [, bare = ''] = /```ts\n([^]*?)```/.exec(source.replace(/^ \* ?/gm, '')) ?? [];
   const { applied } = await page.start<{ applied: string[] }>(bare, 'bare');
   expect(applied).toEqual(['a: hello', 'b: hello', 'c: hello']);
+});
+
+it('runs three nodes from their parts', async () => {
+  interface Node {
+    readonly counter: {
+      readonly dispatch: (by: number) => Promise<number>;
+      readonly state: number;
+    };
+    readonly server: { readonly close: () => void; readonly closeAllConnections: () => void };
+    readonly store: { readonly close: () => Promise<void> };
+    readonly running: { readonly unsubscribe: () => void };
+  }
+  const { startNode } = await page.start<{
+    readonly startNode: (id: string, folder: string, addresses: object) => Promise<Node>;
+  }>(parts, 'parts');
+  const folder = mkdtempSync(join(tmpdir(), 'rxraft-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const [a, b, c] = await freeAddresses(3);
+  const addresses = { a, b, c };
+  // The second run goes on from the folders of the first.
+  for (const sum of [7, 14]) {
+    const nodes = await Promise.all(
+      Object.keys(addresses).map((id) => startNode(id, join(folder, id), addresses)),
+    );
+    const dispatched = (): Promise<number> =>
+      Promise.any(nodes.map(({ counter }) => counter.dispatch(7)));
+    expect(await vi.waitFor(dispatched, { timeout: 15_000, interval: 100 })).toBe(sum);
+    await vi.waitFor(
+      () => expect(nodes.map(({ counter }) => counter.state)).toEqual([sum, sum, sum]),
+      5000,
+    );
+    for (const { running, server } of nodes) {
+      running.unsubscribe();
+      server.close();
+      server.closeAllConnections();
+    }
+    await Promise.all(nodes.map(({ store }) => store.close()));
+  }
 });
 
 it('runs a node twice on its data, and gives a late selector the role', async () => {
@@ -101,12 +140,23 @@ it('adds a learner, replaces a voter by it, and hands it the leadership', async 
   expect(nodes[3]?.config.voters.toSorted()).toEqual([leader.id, staying, 'd'].sort());
 });
 
-it('draws an election, and fails for another diagram', async () => {
-  type Program = { election: () => void };
-  const { election } = await page.start<Program>(diagram, 'diagram');
-  expect(election).not.toThrow();
-  const wrong = diagram.replace("'f--c---l-'", "'f--c-l---'");
-  expect((await page.start<Program>(wrong, 'wrong-diagram')).election).toThrow(/l/);
+it('rxjs-marbles draws an election without test tools of rxraft, and fails for another diagram', () => {
+  const preVote = { type: 'preVoteReply', from: 'b', term: 0, round: 1 } as const;
+  const vote = { type: 'requestVoteReply', from: 'b', term: 1, voteGranted: true } as const;
+  const inputs: Record<string, Input> = {
+    t: { type: 'timedOut' },
+    w: { type: 'received', message: preVote },
+    p: { type: 'persisted', sequence: 2 },
+    v: { type: 'received', message: vote },
+  };
+  const election = (expected: string) =>
+    marbles((m) => {
+      const node = raft({ id: 'a', initialVoters: ['a', 'b', 'c'] });
+      const role$ = m.hot('-t-w-p-v-', inputs).pipe(node, selectRole());
+      m.expect(role$).toBeObservable(expected, { f: 'follower', c: 'candidate', l: 'leader' });
+    });
+  expect(election('f--c---l-')).not.toThrow();
+  expect(election('f--c-l---')).toThrow(/l/);
 });
 
 describe('the store', () => {
@@ -135,10 +185,9 @@ describe('the network', () => {
   });
 });
 
-it('the WebRTC channel of docs/guides/browsers.md carries messages once it is open', async () => {
+it('the WebRTC channel carries messages once it is open', async () => {
   type Program = { rtcChannel: (peer: string, channel: unknown) => Observable<PeerChannel> };
-  const text = new Snippets('docs/guides/browsers.md', 'operator').programs.at(-1) ?? '';
-  const { rtcChannel } = await page.start<Program>(text, 'rtc');
+  const { rtcChannel } = await page.start<Program>(rtc, 'rtc');
   const ends = { a: new EventTarget(), b: new EventTarget() };
   let tries = 0;
   const received = (id: 'a' | 'b', to: 'a' | 'b') => {

@@ -83,7 +83,7 @@ describe('the receiver', () => {
     }),
   );
 
-  // Comparing only the lengths is defect S1 of docs/reference/raftbare.md.
+  // Comparing only the lengths is defect S1 of mutants/list/defects.ts.
   it(
     '2. votes only for an up-to-date log: the later last term wins (Figure 2, §5.4.1)',
     marbles((m) => {

@@ -130,7 +130,7 @@ describe('followers', () => {
     }),
   );
 
-  // Otherwise a candidate that can't win delays the others: S16 in docs/reference/raftbare.md.
+  // Otherwise a candidate that can't win delays the others: S16 in mutants/list/defects.ts.
   it(
     'restart the election timer when they grant a vote, not when they refuse (Figure 2, §5.2)',
     marbles((m) => {

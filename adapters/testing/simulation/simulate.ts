@@ -26,9 +26,9 @@ export interface SimulationOptions<
   readonly faults?: readonly FaultKind[];
   /** Names of faults and requests to leave out: see `Violation.reproduction`. */
   readonly without?: readonly string[];
-  /** Replaces `raft`, or wraps it with operators of your own. */
+  /** Replaces `raft`, or wraps it: `(config, turn) => pipe(raft(config, turn), yours)`. */
   readonly core?: Core;
-  /** Replaces the store in memory. Called at each start of a node. */
+  /** Replaces the store in memory. Called at each start of a node. It can't use real I/O. */
   readonly openStore?: (place: SimulatedDiskOptions) => Store<Uint8Array, Uint8Array>;
   /** How many more runs may be used to shorten the history of a violation. Default 200. */
   readonly shrinkRuns?: number;

@@ -1,4 +1,7 @@
-/** The defects S1 to S21 of docs/reference/raftbare.md. */
+/**
+ * The defects S1 to S21 of the crate raftbare (noraft 0.4.0), planted in rxraft. They were found by
+ * running the crate, and S20 and S21 by reading it. The regression test of each names its number.
+ */
 import type { Mutant } from '../mutant.js';
 
 export const defects: readonly Mutant[] = [
