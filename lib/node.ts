@@ -108,7 +108,7 @@ const { isSafeInteger } = Number;
  * }
  *
  * settle();
- * for (const node of nodes.values()) node.handle({ type: 'minimumElapsed' }); // in place of a clock
+ * for (const node of nodes.values()) node.handle({ type: 'minimumElapsed' }); // as a clock does
  * nodes.get('a')?.timeOut();
  * settle();
  * nodes.get('a')?.proposeCommand('hello');
