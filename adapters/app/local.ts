@@ -56,7 +56,7 @@ export interface LocalApp<A extends App> extends NodeHandle, Api<A, false> {
   ) => Observable<Change<RowOf<A['tables'][Name]>>>;
   /**
    * Ends the connections of a user on all nodes. The pages reconnect, and `authenticate` checks
-   * them again. Call it after a logout or a change of rights in another system.
+   * them again. Call it after a logout or a change of permissions in another system.
    */
   readonly disconnect: (user: UserOf<A>) => Promise<void>;
 }

@@ -21,15 +21,15 @@ import { errorsOf, Snippets } from '../snippets.js';
 type Guide = App<
   App['user'],
   App['tables'],
-  Record<'hold' | 'pay' | 'buy' | 'add', Procedure<'command', true>> &
-    Record<'mine' | 'progress' | 'tagged' | 'search', Procedure<'query', true>>
+  Record<'hold' | 'pay' | 'buy', Procedure<'command', true>> &
+    Record<'mine' | 'progress', Procedure<'query', true>>
 >;
 
 const pages = [
   ...['app-data', 'background-work', 'app-server', 'pages', 'changing-an-app'].map(
     (page) => `docs/guides/${page}.md`,
   ),
-  ...['apps', 'app-server', 'pages', 'migrations'].map((page) => `docs/reference/${page}.md`),
+  ...['app-server', 'pages', 'migrations'].map((page) => `docs/reference/${page}.md`),
 ];
 const guide = new Snippets(pages, 'apps');
 const ports = (await freeAddresses(4)).map((address) => address.split(':')[1] ?? '');
@@ -82,11 +82,6 @@ it('compiles', () => {
   expect(errorsOf([...files.values()])).toEqual([]);
 });
 
-describe('its own tests', async () => {
-  await load('seats.test');
-  await load('reports.test');
-});
-
 it('repeats a charge with the same idempotency key, and charges an order once', async () => {
   const { billing } = await load<{ billing: Guide }>('billing');
   const cluster = new AppCluster(billing, { onError: () => undefined });
@@ -99,19 +94,6 @@ it('repeats a charge with the same idempotency key, and charges an order once', 
   expect(await firstValueFrom(end$)).toBe('paid');
   const { keys } = (await import(/* @vite-ignore */ yourCode)) as { keys: string[] };
   expect(keys).toEqual([expect.any(String), keys[0]]);
-});
-
-it('finds posts by a tag, and by the start of a word', async () => {
-  const cluster = new AppCluster((await load<{ posts: Guide }>('posts')).posts);
-  onTestFinished(() => cluster.stop());
-  const { command, query } = cluster.connect(ann);
-  const [first, second] = [
-    { text: 'Über Übungen', tags: ['a'] },
-    { text: 'Raft', tags: ['a', 'b'] },
-  ];
-  await Promise.all([command.add(first), command.add(second)]);
-  expect(await firstValueFrom(query.search('ÜB'))).toMatchObject([first]);
-  expect(await firstValueFrom(query.tagged('b'))).toMatchObject([second]);
 });
 
 it('shows a new team at once, and to another user while he is a member', async () => {

@@ -1,6 +1,7 @@
 /**
  * Lets the tasks of one name and key take turns across leaders. A command may replace or cancel the
  * timer of a running task, so the attempt has a record of its own, which says when it is over.
+ * The next leader compares that time with its own clock, so the clocks must be in sync.
  */
 import type { Key } from '../../store/index.js';
 import { keyOf, withPrefix } from '../../store/index.js';

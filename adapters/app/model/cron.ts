@@ -14,6 +14,14 @@ export interface CronOptions {
  * hour, day, month and weekday, and optionally the seconds before them. Throws a ConfigError for an
  * invalid expression or time zone.
  *
+ * Daylight saving time: a cron with a fixed time, such as 2:30, runs once on the days on which the
+ * clocks change. If the clocks skip 2:30, it runs at 3:00. If they show 2:30 twice, it runs the
+ * first time. A cron with `*` or a step in its time runs whenever the clocks show a matching time.
+ *
+ * If the leader's program lacks a cron that an earlier program declared, the cron is paused, and is
+ * removed after a day. A cron that a command has started with `schedule` is never removed in this
+ * way. It waits until its command or task is deployed again, or until you cancel it.
+ *
  * @example
  * ```ts
  * import { cron, defineApp, table } from 'rxraft/app';

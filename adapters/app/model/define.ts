@@ -34,6 +34,9 @@ export interface When {
    * Names the timer, so that `cancel` can remove it. A new timer replaces the one that has the same
    * procedure and key. If that is a running task, the new task waits for the end of its attempt.
    * Default: a new timer, which replaces none.
+   *
+   * Each replacement sets a new time. So if each write schedules the same key, leave out `afterMs`:
+   * a delayed task would not run until the writes pause.
    */
   readonly key?: string;
 }
@@ -100,8 +103,10 @@ export interface TaskContext<User> {
    * attempt.
    *
    * After a restore from a backup, it is the same only if the task was pending in the backup, or if
-   * a restored timer or cron schedules the task again in the same way. For a payment that must
-   * never be repeated, use a key from your data instead, such as `refund-${orderId}`.
+   * a restored timer or cron schedules the task again in the same way, also through further timers
+   * or `onFailed`. Each run of a cron, or of a timer that sets itself again, gives another key, and
+   * so does a cron whose input or user has changed. For a payment that must never be repeated, use
+   * a key from your data instead, such as `refund-${orderId}`.
    */
   readonly idempotencyKey: string;
   /** The number of this attempt, from 1. */
@@ -135,7 +140,8 @@ export interface TaskContext<User> {
 export interface TaskOptions {
   /**
    * How often the task is tried. Default 20, which take about 8 hours. If the leader changes during
-   * an attempt, the task runs again even with `attempts: 1`.
+   * an attempt, the task runs again even with `attempts: 1`. After an orderly stop or hand-over,
+   * the interrupted attempt does not count.
    */
   readonly attempts?: number;
   /**
@@ -388,7 +394,7 @@ export interface GroupedApp<
 export interface AppBuilder<U extends Schema, Tables extends TableDefinitions> {
   /**
    * Defines a command, which changes records in one transaction on the leader. Each user can call
-   * it, so check the user's rights in its body, or in a guard with `use`.
+   * it, so check the user's permissions in its body, or in a guard with `use`.
    *
    * Its function may run more than once, but its writes are applied once. So it must be
    * synchronous, and schedule a task for any other effect. If it throws, it writes nothing. The

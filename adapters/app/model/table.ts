@@ -31,7 +31,11 @@ type WithDefaults<Row, Fields> = Row & {
 
 /**
  * In a unique index, records that lack one of its fields do not collide. One field may be
- * `{ each: 'tags' }`: a record then has an entry for each element of that list, up to 1,000.
+ * `{ each: 'tags' }`: a record then has an entry for each element of that list, up to 1,000. If
+ * several elements match, a selection has the record once, at the place of the lowest one.
+ *
+ * If you add a unique index to a table that already has duplicates, those records stay, and
+ * `rxraft status` counts them. A migration of that table fails if its results still collide.
  */
 export type IndexDefinition<Field = string> =
   readonly Field[] | { readonly unique: readonly Field[] };

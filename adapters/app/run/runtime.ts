@@ -30,6 +30,14 @@ export interface RuntimeOptions {
   /**
    * The time limit for one run of a command, timer, query or migration, but not of a task. Give all
    * nodes the same. It does not apply under a debugger. Default 10,000.
+   *
+   * While the leader repeats interrupted work, or runs work that was slow before, followers wait
+   * this long plus 2 seconds for its heartbeats. If the leader freezes just then, the failover
+   * takes that long. So in a cluster, raise the limit only as far as you must.
+   *
+   * Code that still runs a second after the limit is stopped by force, except in an `AppCluster`.
+   * If that code was inside an `AsyncResource` or an `AsyncLocalStorage.snapshot()` that it had
+   * entered itself, Node ends the process.
    */
   readonly maxRunMs?: number;
 }
