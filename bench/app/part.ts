@@ -1,4 +1,9 @@
-/** Measures the commands and live queries of an app, beside the store, etcd and `ws`. */
+/**
+ * Measures the commands and live queries of an app, beside the store, etcd and `ws`. The pages
+ * connect to the leader, each as another user. A command reads a record, increments a number in it,
+ * and writes it with its outcome. One process holds all pages of the broadcast, so its times
+ * include parsing their frames.
+ */
 import type { ClusterContender } from '../cluster/contender.js';
 import { smallValues } from '../cluster/load.js';
 import { inFolder, peakOf, rounds, rowsOf } from '../cluster/part.js';

@@ -1,4 +1,8 @@
-/** Measures what one card costs on a board that many users watch. */
+/**
+ * Measures what one card costs on a board that many users watch. They share one query, whose guard
+ * checks their membership. Plain `ws` sends the one card to each socket, and checks and stores
+ * nothing.
+ */
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

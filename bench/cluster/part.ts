@@ -1,6 +1,7 @@
 /**
  * Measures durable clusters of processes on one machine, compared with etcd if
- * `--peers` is given.
+ * `--peers` is given. rxraft is measured through `keyValueClient`, and etcd through its own client
+ * in Go. Two nodes sync a put before its answer. CPU is the time of all nodes for one request.
  */
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

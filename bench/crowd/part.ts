@@ -1,4 +1,7 @@
-/** Measures what open pages cost three nodes, and how soon they recover from a lost leader. */
+/**
+ * Measures what open pages cost three nodes, and how soon they recover from a lost leader. It needs
+ * a `ulimit -n` above the number of pages.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { WebSocket } from 'ws';
 import type { AppClient } from '../../adapters/app/client/connect.js';

@@ -1,6 +1,7 @@
 /**
  * Measures the operator in `loop` beside hashicorp/raft. Each contender has three processes with
- * synced logs, and its callers run in the process of the leader.
+ * synced logs, and its callers run in the process of the leader. The contenders take turns,
+ * and after each round all three nodes must have applied each command.
  */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

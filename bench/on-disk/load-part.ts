@@ -1,4 +1,7 @@
-/** Measures what it costs to write the file of records anew, and to add an index to it. */
+/**
+ * Measures what it costs to write the file of records anew, and to add an index to it. The figures
+ * include the start of the process, and memory is the peak of `RssAnon`.
+ */
 import { cpSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { join } from 'node:path';

@@ -1,4 +1,7 @@
-/** Measures inserts and reads of a table with two indexes: on disk, in memory, and in Postgres. */
+/**
+ * Measures inserts and reads of a table with two indexes: on disk, in memory, and in Postgres.
+ * Postgres is reached over a socket, with prepared statements. Each result is checked.
+ */
 import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -1,4 +1,10 @@
-/** Measures transfers in an app, beside `replica()`, Postgres and SQLite. */
+/**
+ * Measures transfers in an app, beside `replica()`, Postgres and SQLite. A command arrives as a
+ * JSON frame, zod checks it, and it is synced before its answer. Only the app stores outcomes, so
+ * that a command can be repeated safely. With standbys, Postgres waits until one of two has synced
+ * a commit, which is the promise of three nodes. At the end, each balance must match the
+ * acknowledged transfers.
+ */
 import { isBuiltin } from 'node:module';
 import type { Measured } from '../cluster/load.js';
 import { inFolder } from '../cluster/part.js';

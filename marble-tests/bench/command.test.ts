@@ -1,5 +1,6 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { partsNamed, roundsOf } from '../../bench/command.js';
+import { command, partsNamed, roundsOf } from '../../bench/command.js';
 
 describe('the parts', () => {
   it('are all by default, otherwise those that are named', () => {
@@ -19,4 +20,15 @@ describe('the number of rounds', () => {
       expect(() => roundsOf(text), text).toThrow(/a whole number of at least 1/);
     }
   });
+});
+
+it('accepts the parts and flags of each command in docs/reference/benchmarks.md', () => {
+  const page = readFileSync(new URL('../../docs/reference/benchmarks.md', import.meta.url), 'utf8');
+  const lines = [...page.matchAll(/npm run bench -- (?!--help)([^`\n]+)/g)];
+  expect(lines.length).toBeGreaterThan(8);
+  for (const [, line = ''] of lines) {
+    const { operands, unknown } = command().parseOptions(line.split(' '));
+    expect(unknown, line).toEqual([]);
+    expect(partsNamed(operands), line).toHaveLength(operands.length);
+  }
 });

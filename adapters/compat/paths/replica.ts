@@ -33,7 +33,15 @@ export interface ReplicaOptions<State, Command, Result> extends current.ReplicaO
   readonly onNetworkEvent?: (event: NetworkEvent) => void;
 }
 
-/** @deprecated Use `replica` of `rxraft/replica`. */
+/**
+ * Behaves as in the first release. The state is not frozen, and is encoded in one step. `state$`
+ * begins with `initialState`, and `stop()` does not wait for the next leader.
+ *
+ * `codecs.states` saves any state, also instances of your own classes. Nodes do not compare such a
+ * state, and it has no memory budget.
+ *
+ * @deprecated Use `replica` of `rxraft/replica`.
+ */
 export function replica<State, Command, Result>(
   options: ReplicaOptions<State, Command, Result>,
 ): current.Replica<State, Command, Result> {
