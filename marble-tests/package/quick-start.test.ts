@@ -95,7 +95,10 @@ describe('the README', { timeout: sized({ gate: 400_000, campaign: 1_200_000 }) 
 
   it('links to a page for contributors, whose commands pass', () => {
     const text = readFileSync(join(root, 'docs/CONTRIBUTING.md'), 'utf8');
-    const [ci, one = '', check, ...rest] = blocks(text, 'sh').join('').trim().split(/ *#.*\n?/);
+    const [ci, one = '', check, ...rest] = blocks(text, 'sh')
+      .join('')
+      .trim()
+      .split(/ *#.*\n?/);
     expect([ci, check, rest.join('')]).toEqual(['npm ci', 'npm run check', '']);
     expect(shell(`unset RXRAFT_CAMPAIGN; ${one}`, folder)).toMatch(/Tests +\d+ passed/);
     // The gate runs the three parts of this script as checks of their own.

@@ -9,18 +9,16 @@ import { program } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 
-it.each([
-  'README.md',
-  'docs/guides/rooms.md',
-  'docs/guides/security.md',
-  'docs/guides/testing.md',
-])('the programs of %s compile', (file) => {
-  const page = new Snippets(file, 'readme');
-  const errors = page.compileErrors();
-  page.remove();
-  expect(page.programs).not.toEqual([]);
-  expect(errors).toEqual([]);
-});
+it.each(['README.md', 'docs/guides/rooms.md', 'docs/guides/security.md', 'docs/guides/testing.md'])(
+  'the programs of %s compile',
+  (file) => {
+    const page = new Snippets(file, 'readme');
+    const errors = page.compileErrors();
+    page.remove();
+    expect(page.programs).not.toEqual([]);
+    expect(errors).toEqual([]);
+  },
+);
 
 describe('the diagram of the README', async () => {
   const page = new Snippets('README.md', 'readme-diagram');
@@ -35,7 +33,8 @@ it('the nodes of the README count their leaders, also after a kill', async () =>
   const page = new Snippets('README.md', 'readme-loop');
   const [address = ''] = await freeAddresses(1);
   const text = page.text.replace('127.0.0.1:8081', address);
-  const [, source = '', commands = ''] = /```js\n([^]*?)```[^]*?```sh\n([^]*?)\n```/.exec(text) ?? [];
+  const [, source = '', commands = ''] =
+    /```js\n([^]*?)```[^]*?```sh\n([^]*?)\n```/.exec(text) ?? [];
   const cwd = dirname(page.write(source, 'node', 'mjs'));
   const [relay, ...nodes] = commands.split('\n').map((line) => {
     const command = line.replace('npx rxraft relay', `node ${program} relay --listen ${address}`);
