@@ -37,7 +37,7 @@ export async function report({ exitCode, value, text }: Outcome): Promise<void> 
 
 /**
  * A value as lines of text. It becomes JSON if it is binary, has other control characters than tabs
- * and line ends, or could be taken for such JSON.
+ * and line ends, or could be taken for such JSON. `get` uses it only on a terminal.
  */
 export function forTerminal(value: Uint8Array): string {
   const text = textOrBase64(value);

@@ -69,7 +69,11 @@ export interface Lease {
   readonly id: number;
 }
 
-/** Give one of them at most. A put without them removes the expiry of its key. */
+/**
+ * Give one of them at most. A put without them removes the expiry of its key. Keys expire early if
+ * the leader's clock jumps ahead, and late if it jumps back. Watches and stale reads show an
+ * expired key until its deletion is committed.
+ */
 export interface PutOptions {
   /** Deletes the key after this time. Default: never. */
   readonly ttlMs?: number | undefined;

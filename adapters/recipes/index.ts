@@ -1,4 +1,8 @@
-/** Locks, jobs, effects, settings and rate limits: reducers and operators on a replica. */
+/**
+ * Locks, jobs, effects, settings and rate limits: reducers and operators on a replica. Locks,
+ * effects and rate windows leave the state when they end. Jobs and settings stay until they are
+ * removed.
+ */
 export { ConfigError } from '../../lib/config.js';
 export type { Role } from '../../lib/action.js';
 export type { DispatchOptions } from '../reducer/options.js';

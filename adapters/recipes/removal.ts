@@ -11,7 +11,10 @@ import { CommandFailed, NotApplied } from '../errors.js';
 import { claimFormat } from '../reducer/state/active-format.js';
 import { logFormats } from '../replica/formats.js';
 
-/** The entry that protects against late commands for removed names. */
+/**
+ * The entry that protects against late commands for removed names. Names that begin with `rxraft:`
+ * are reserved.
+ */
 export const removedName = 'rxraft:removed';
 
 /** Copying this many takes about an election timeout. A lower limit would end working programs. */

@@ -38,7 +38,11 @@ export interface Replica<State, Command, Result> extends NodeHandle {
    *     state$           sa--------c-----|
    */
   readonly state$: Observable<State>;
-  /** The newest value of `state$`. Await `started` first: until then it lacks the stored data. */
+  /**
+   * The newest value of `state$`. Await `started` first: until then it lacks the stored data. On an
+   * empty folder, it is `initialState` until the node has caught up. After some crashes, `started`
+   * waits for a leader.
+   */
   readonly state: State;
   /**
    * A part of the state, whenever it has changed: `select('users', id)`, or `select(selector)`.

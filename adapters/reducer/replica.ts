@@ -41,6 +41,9 @@ export type { AccessRole, Identity } from '../rpc/identity.js';
  * The commands `rxraft status`, `add`, `remove` and `snapshot` work with the node. Its address
  * serves the dashboard.
  *
+ * Start the node outside of any request to your server: the reducer and the subscribers run in the
+ * async context of the start, and don't see the `AsyncLocalStorage` of a later request.
+ *
  * Throws a ConfigError for invalid options. `stop()` rejects and the streams end with a ListenError
  * if the address is in use, and with a StoreError if the folder is damaged or belongs to another
  * node. `started`, `dispatch` and `read` reject with the same reason, and `onWarning` gets it.

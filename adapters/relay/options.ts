@@ -11,7 +11,10 @@ import { parseAddress, validateAddress } from '../server/listen.js';
 export type Admission = string | boolean | null | undefined;
 
 export interface RelayOptions {
-  /** `host:port` of a server of the relay's own. Port 0 is any free one. Default 127.0.0.1:8081. */
+  /**
+   * `host:port` of a server of the relay's own. Port 0 is any free one. Default 127.0.0.1:8081. It
+   * answers `/`, `/livez` and `/readyz` with 200.
+   */
   readonly listen?: string;
   /** Your HTTP or HTTPS server, instead of `listen`. It stays open when the relay ends. */
   readonly server?: Server;
@@ -23,7 +26,8 @@ export interface RelayOptions {
   readonly path?: string;
   /**
    * Pages of these origins may connect, such as `https://game.example`, or all pages with `*`.
-   * Programs, pages of the relay's own host, and on loopback local pages need no entry.
+   * Programs, pages of the relay's own host, and on loopback local pages need no entry. But a page
+   * on `http:` with a host name does, because any site can point its name at your machine.
    */
   readonly origins?: readonly string[];
   /**
@@ -44,7 +48,9 @@ export interface RelayOptions {
 
 /** For buffers and the pace, each frame counts as 1 KiB longer than it is. */
 export interface RelayLimits {
-  /** All connections, with those that wait for `admit`. Default 10,000. */
+  /**
+   * All connections, with those that wait for `admit`. Default 10,000. `ulimit -Hn` must be higher.
+   */
   readonly connections: number;
   /** Those of one IP address. Behind a proxy, all clients have its address. Default 5,000. */
   readonly connectionsPerAddress: number;
@@ -60,7 +66,8 @@ export interface RelayLimits {
   readonly totalBufferedBytes: number;
   /**
    * The pace of a room: a frame counts once for each connection in it. Beyond it, the senders are
-   * paused, and lose nothing. Default 32 MiB.
+   * paused, and lose nothing. Default 32 MiB. A program that floods many rooms still slows the
+   * relay down, so keep it out with `admit`.
    */
   readonly roomBytesPerSecond: number;
   /** How long `admit` may take, in milliseconds. Default 10,000. */

@@ -171,6 +171,7 @@ function socketServer(limits: RelayLimits): WebSocketServer {
     // Each client gets one frame per turn of the event loop. Otherwise one read of 64 KiB could
     // hold 10,000 frames, and all other rooms would wait until each member has been sent them.
     allowSynchronousEvents: false,
+    // A client that does not read within this time is cut off, and misses its close code.
     closeTimeout: 5000,
     WebSocket: ExplainingSocket,
   };

@@ -8,7 +8,10 @@ export const maxVoters = 5;
 /** Each announcement repeats the `about` of its member. */
 export const maxAboutBytes = 1024;
 
-/** A newcomer gets the log if the leader still has it, so a room keeps little of it. */
+/**
+ * A newcomer gets the log if the leader still has it, so a room keeps little of it. Each join also
+ * sends the state to all pages: 2 MB can fill a link of 2 Mbit/s until commands time out.
+ */
 export const logBytes = 256 << 10;
 
 /** Each member sends at least one frame per tick. A frozen page counts its pause as one tick. */

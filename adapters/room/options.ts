@@ -83,9 +83,16 @@ export interface RoomStatus<About = undefined> {
   readonly canContinueAlone: boolean;
   /** Another room of this name is online, after a second `create` or a `continueAlone`. */
   readonly hasRival: boolean;
-  /** This member reaches the relay. Always true on a channel without one. */
+  /**
+   * This member reaches the relay. Always true on a channel without one. A silent connection counts
+   * as lost after 3 seconds, or about 15 if the server only forwards frames. With `subjectChannel`
+   * or a wrapped `webSocketChannel`, it may be true before the relay has answered.
+   */
   readonly isConnected: boolean;
-  /** An online page has a higher `version` of the reducer, so this page is out of date. */
+  /**
+   * An online page has a higher `version` of the reducer, so this page is out of date. Once that
+   * version is active, an older page errors when it joins.
+   */
   readonly shouldReload: boolean;
 }
 
@@ -123,7 +130,9 @@ export interface Room<State, Command, Result, About = undefined> extends Pick<
    * Each command that this member applies from now on, in order. A command that throws has no
    * effect, and is left out. If the member gets a snapshot instead of commands, as after a long
    * absence or `rejoin`, one value with `isSnapshot` stands for them. A command that was applied in
-   * the last milliseconds before a reload may be emitted again after the reload.
+   * the last milliseconds before a reload may be emitted again after the reload. Take
+   * one value of `state$` first: otherwise a newcomer may also get the room's earlier commands, and
+   * a reloaded page misses its stored state.
    *
    *     game.applied$.subscribe((each) => (each.isSnapshot ? draw(each.state) : animate(each)));
    */

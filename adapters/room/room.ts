@@ -34,6 +34,10 @@ export type { Applied, Member, Room, RoomOptions, RoomStatus, RoomStore } from '
  * channel, and is a crash for the others. Throws a ConfigError for an invalid name, channel,
  * `mayVote` or `about`.
  *
+ * It errors with a StoreError if another tab has the database, a ConfigError if the room has
+ * another `initialState`, Overloaded if the room is full, and StateDiffers if a majority has
+ * another state. The streams of the `Room` then complete, so one `retry` is enough.
+ *
  *     leave()          -----------l---
  *     room             -r------------|      r: the store is open
  *     r.state$         ----s--s'-----|      s: the member has joined

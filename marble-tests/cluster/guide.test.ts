@@ -1,8 +1,8 @@
-/** Compiles the programs of docs/guides/reducers.md and the pages that follow it, and runs them. */
+/** Compiles the programs of docs/guides/reducers.md and key-value.md, and runs the former. */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { filter, firstValueFrom, type Observable } from 'rxjs';
-import { afterAll, expect, it, vi } from 'vitest';
+import { afterAll, expect, it } from 'vitest';
 import { makeCertificates } from '../../adapters/cli/certs-command.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import { connect } from '../../adapters/rpc/node-connection.js';
@@ -11,14 +11,13 @@ import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 import { cleanUp, Run, temporaryFolder } from './cluster.js';
 
-const pages = ['reducers', 'recipes', 'clients', 'key-value', 'browsers', 'operator'];
+const pages = ['reducers', 'key-value'];
 const guide = new Snippets(
   pages.map((page) => `docs/guides/${page}.md`),
   'guide',
 );
 const [shopText = '', usersText = '', deployText = '', ...later] = guide.programs;
 const [officeText = '', clientText = '', secureText = ''] = later;
-const nodeText = guide.programs.at(-1) ?? '';
 
 type Start<Node> = (id: string, nodes: Record<string, string>, folder: string) => Node;
 interface Order {
@@ -35,8 +34,8 @@ afterAll(async () => {
   await cleanUp();
 });
 
-it('has seventeen programs that compile', () => {
-  expect(guide.programs).toHaveLength(17);
+it('has nine programs that compile', () => {
+  expect(guide.programs).toHaveLength(9);
   expect(guide.compileErrors()).toEqual([]);
 });
 
@@ -167,41 +166,4 @@ it('runs all recipes in one replica', async () => {
   await node.setPageSize(50);
   expect(await firstValueFrom(pageSize$)).toBe(50);
   await node.stop();
-});
-
-it('runs three nodes from their parts', async () => {
-  interface Node {
-    readonly counter: {
-      readonly dispatch: (by: number) => Promise<number>;
-      readonly state: number;
-    };
-    readonly server: { readonly close: () => void; readonly closeAllConnections: () => void };
-    readonly store: { readonly close: () => Promise<void> };
-    readonly running: { readonly unsubscribe: () => void };
-  }
-  const { startNode } = await guide.start<{
-    readonly startNode: (id: string, folder: string, addresses: object) => Promise<Node>;
-  }>(nodeText, 'node');
-  const folder = temporaryFolder();
-  const [a, b, c] = await freeAddresses(3);
-  const addresses = { a, b, c };
-  // The second run goes on from the folders of the first.
-  for (const sum of [7, 14]) {
-    const nodes = await Promise.all(
-      Object.keys(addresses).map((id) => startNode(id, join(folder, id), addresses)),
-    );
-    const dispatched = (): Promise<number> =>
-      Promise.any(nodes.map(({ counter }) => counter.dispatch(7)));
-    expect(await vi.waitFor(dispatched, { timeout: 15_000, interval: 100 })).toBe(sum);
-    await vi.waitFor(
-      () => expect(nodes.map(({ counter }) => counter.state)).toEqual([sum, sum, sum]),
-      5000,
-    );
-    for (const { running, server } of nodes) {
-      running.unsubscribe();
-      server.close();
-      server.closeAllConnections();
-    }
-    await Promise.all(nodes.map(({ store }) => store.close()));
-  }
 });

@@ -1,6 +1,7 @@
 /** The command `rxraft relay`, and the relay of the example, as processes. */
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
+import { defaultLimits } from '../../adapters/relay/options.js';
 import { freeAddresses } from '../free-addresses.js';
 import { answer, join } from '../relay/clients.js';
 import { Snippets } from '../snippets.js';
@@ -8,7 +9,7 @@ import { cleanUp, Run, until } from './cluster.js';
 
 afterEach(cleanUp);
 
-const guide = new Snippets('docs/guides/relay.md', 'relay-types');
+const guide = new Snippets('docs/guides/rooms.md', 'relay-types');
 const commands = [...guide.text.matchAll(/^npx rxraft (.*)$/gm)].map(([, line = '']) => line);
 
 /** Runs a command on a free port. */
@@ -23,12 +24,15 @@ it('the programs of the guide compile', () => {
   expect(guide.compileErrors()).toEqual([]);
 });
 
-it.each(commands)('%s admits the pages of Vite, and those of --origin', async (line) => {
-  const { url } = await start(line);
-  expect(await answer(url, { origin: 'http://localhost:5173' })).toBe('open');
-  const status = line.includes('--origin') ? /^open/ : /^403/;
-  expect(await answer(url, { origin: 'https://game.example' })).toMatch(status);
-});
+it.each([...commands, 'relay --limit rooms=100,connectionsPerRoom=16'])(
+  '%s admits the pages of Vite, and those of --origin',
+  async (line) => {
+    const { url } = await start(line);
+    expect(await answer(url, { origin: 'http://localhost:5173' })).toBe('open');
+    const status = line.includes('--origin') ? /^open/ : /^403/;
+    expect(await answer(url, { origin: 'https://game.example' })).toMatch(status);
+  },
+);
 
 it.each(['SIGINT', 'SIGTERM'] as const)('prints its refusals, and ends at %s', async (signal) => {
   const { run, url } = await start('relay --limit rooms=1');
@@ -48,6 +52,13 @@ it.each(['SIGINT', 'SIGTERM'] as const)('prints its refusals, and ends at %s', a
       'rooms with --limit or the option limits',
     '',
   ]);
+});
+
+it('lists each limit with its default in its help', async () => {
+  const { stdout } = await new Run(['relay', '--help']).ended;
+  for (const [name, value] of Object.entries({ ...defaultLimits })) {
+    expect(String(stdout)).toContain(`  ${name}=${value}\n`);
+  }
 });
 
 it('explains a port in use', async () => {

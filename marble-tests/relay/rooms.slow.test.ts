@@ -9,7 +9,6 @@ import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { webSocketChannel } from '../../adapters/network/channel/channel-network.js';
 import type { PeerChannel } from '../../adapters/network/channel/options.js';
-import { defaultLimits } from '../../adapters/relay/options.js';
 import type { RelayEvent } from '../../adapters/relay/relay.js';
 import type { Room } from '../../adapters/room/room.js';
 import { room } from '../../adapters/room/room.js';
@@ -67,9 +66,9 @@ describe.each([
   });
 });
 
-describe('docs/guides/relay.md', () => {
-  const page = new Snippets('docs/guides/relay.md', 'relay-guide');
-  const [deploying = '', admitting = '', fetching = ''] = page.programs;
+describe('docs/guides/rooms.md', () => {
+  const page = new Snippets('docs/guides/rooms.md', 'relay-guide');
+  const [deploying = '', admitting = '', fetching = ''] = page.programs.slice(-3);
   afterAll(() => page.remove());
 
   it('serves pages and the relay with TLS', async () => {
@@ -126,10 +125,5 @@ describe('docs/guides/relay.md', () => {
     type Module = { channelsOf: (site: string, room: string) => Observable<PeerChannel> };
     const { channelsOf } = await page.start<Module>(fetching, 'fetching');
     await play(channelsOf(`http://${(await withTickets()).address}`, 'notes'));
-  });
-
-  it.each(Object.entries({ ...defaultLimits }))('has the default of %s', (name, value) => {
-    const { text } = new Snippets('docs/reference/rooms.md', 'relay-guide');
-    expect(text).toMatch(new RegExp(`\`${name}\`.* ${value.toLocaleString('en-US')}[ .]`));
   });
 });

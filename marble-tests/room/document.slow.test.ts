@@ -3,7 +3,17 @@ import 'fake-indexeddb/auto';
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import type { Observable } from 'rxjs';
-import { delayWhen, firstValueFrom, lastValueFrom, mergeMap, NEVER, tap } from 'rxjs';
+import {
+  delayWhen,
+  firstValueFrom,
+  lastValueFrom,
+  mergeMap,
+  NEVER,
+  startWith,
+  switchMap,
+  take,
+  tap,
+} from 'rxjs';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import type { Member, Room } from '../../adapters/room/room.js';
@@ -14,8 +24,8 @@ import { fakeLocks } from '../storage/fake-locks.js';
 import { sums } from './group.js';
 
 const page = new Snippets('docs/guides/rooms.md', 'rooms');
-// browser/room-guide.test.ts runs the second program.
-const [entering = '', , narrating = '', ofRoom = ''] = page.programs;
+// browser/room-guide.test.ts runs the second program, and relay/rooms.slow.test.ts the last three.
+const [entering = '', , ofRoom = ''] = page.programs;
 
 afterAll(() => page.remove());
 
@@ -47,10 +57,19 @@ it('shares one member, refuses a second tab, and returns to its data', async () 
   expect(await firstValueFrom(sum$)).toBe(42);
 });
 
-it('narrates each move', async () => {
-  const log = vi.spyOn(console, 'log').mockImplementation(() => undefined);
-  onTestFinished(() => log.mockRestore());
-  const { narrate } = await page.start<{ narrate: (game: unknown) => void }>(narrating, 'narrate');
+it('narrates each move, after one value of state$', async () => {
+  const lines: string[] = [];
+  const narrate = ({ state$, applied$ }: Room<number, number, number>) =>
+    state$
+      .pipe(
+        take(1),
+        switchMap((state) => applied$.pipe(startWith({ isSnapshot: true, state } as const))),
+      )
+      .subscribe((each) => {
+        lines.push(
+          each.isSnapshot ? `the sum is ${each.state}` : `${each.command} more makes ${each.state}`,
+        );
+      });
   const room$ = room({ ...sums, channels: NEVER, create: true, store: () => memoryStore() });
   await firstValueFrom(
     room$.pipe(
@@ -59,7 +78,7 @@ it('narrates each move', async () => {
       mergeMap(({ dispatch }) => Promise.all([dispatch(2), dispatch(3)])),
     ),
   );
-  expect(log.mock.calls).toEqual([['the sum is 0'], ['2 more makes 2'], ['3 more makes 5']]);
+  expect(lines).toEqual(['the sum is 0', '2 more makes 2', '3 more makes 5']);
 });
 
 describe('the diagram', async () => {

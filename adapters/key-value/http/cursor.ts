@@ -30,7 +30,7 @@ export async function shortCursor(cursor: string, list: List, read: Read): Promi
 
 /**
  * Replaces a short cursor by its position. If both of its keys are deleted, the list continues at
- * the first key with its head, so that it skips none.
+ * the first key with its head, so that it skips none. It may then repeat keys.
  */
 export async function continued(list: List, read: Read): Promise<List> {
   const [, head, last, next] =

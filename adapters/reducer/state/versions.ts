@@ -45,15 +45,18 @@ export interface VersionedReducer<State, Command, Result> {
    */
   readonly migrate?: (state: never) => State;
   /**
-   * The version before this one. When the new version is active, and each node has taken a
-   * snapshot since then, it can be left out.
+   * The version before this one. When the new version is active, and each node has taken a snapshot
+   * since then, it can be left out. A node on an empty disk still needs it until the other nodes
+   * have restarted without it.
    */
   readonly previous?: PreviousReducer;
   /**
    * A restarted node ends with a ReplayDiffers if the reducer makes something else of its log than
    * before. True: it warns, and continues with the new state, which may lack acknowledged commands.
    * For a reducer that is not deterministic, or whose old code is lost. Default false, unless the
-   * reducer has called a clock or a random function, and its own source text is unchanged.
+   * reducer has called a clock or a random function, and its own source text is unchanged. An
+   * edited helper function then only causes a warning, so set false if the reducer uses the time
+   * only to log or to measure.
    */
   readonly allowReplayDifferences?: boolean;
 }
