@@ -1,4 +1,7 @@
-/** What `import` does with a store: it puts the keys of JSON Lines, a transaction per batch. */
+/**
+ * What `import` does with a store: it puts the keys of JSON Lines, a transaction per batch. So a
+ * key that the client may not write stops the import, also with `--missing`.
+ */
 import * as v from 'valibot';
 import { stripControlChars } from '../../codec/text.js';
 import { errorMessage } from '../../errors.js';
