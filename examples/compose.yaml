@@ -1,4 +1,6 @@
-# Three nodes of the key-value store on one machine, in containers. See docs/guides/cluster.md.
+# Three nodes of the key-value store on one machine, in containers. See docs/guides/production.md.
+# Start them with: docker compose -f examples/compose.yaml up -d
+# Other containers connect to rxraft:7101.
 x-node: &node
   build: ..
   command: node --discover rxraft --expect 3 --listen 0.0.0.0:7101 --data /data/rxraft --insecure

@@ -1,4 +1,7 @@
-# Three nodes of the key-value store, each with a disk of its own. See docs/guides/cluster.md.
+# Three nodes of the key-value store, each with a disk of its own. See docs/guides/production.md.
+# Run `docker build -t rxraft:local .`, load the image into Kubernetes, and run
+# `kubectl apply -f examples/kubernetes.yaml`. Other pods connect to rxraft-client.NAMESPACE:7101.
+# To try it on a single machine, delete the block `affinity`.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,4 +1,11 @@
-# kubernetes.yaml with certificates: kubectl apply -k examples. See docs/guides/cluster.md.
+# kubernetes.yaml with certificates. See docs/guides/production.md.
+# The pods share one template, so each pod can read the keys of the others.
+#
+#   rxraft certs certs \
+#     --host rxraft-client,rxraft-client.default,rxraft-client.default.svc.cluster.local \
+#     --peers "$(for n in 0 1 2; do echo rxraft-$n=rxraft-$n.rxraft:7101; done)"
+#   for n in 0 1 2; do kubectl create secret generic rxraft-$n --from-file=certs/rxraft-$n; done
+#   kubectl apply -k examples
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [kubernetes.yaml]

@@ -142,6 +142,7 @@ function addServerCommands(program: Command): void {
     .command('node')
     .description('Run one node of a cluster across several machines.')
     .addHelpText('before', nodeExample)
+    .addHelpText('after', nodeHelp)
     .option('--id <id>', 'id of the node; it can never change')
     .requiredOption('--data <folder>', 'folder for the data of this node only')
     .requiredOption('--listen <host:port>', 'address for clients and other nodes')
@@ -191,6 +192,16 @@ const nodeExample = `Example, for the first of three machines:
   $ rxraft node --id n1 --data ./data --certs ./certs/n1 \\
     --listen 10.0.0.1:7101 --peers \\
     n1=10.0.0.1:7101,n2=10.0.0.2:7101,n3=10.0.0.3:7101
+`;
+
+const nodeHelp = `
+logrotate can rotate the files of --audit and --trace without sending a signal.
+Set dateext, because the node uses the name FILE.1 itself. --trace costs one
+system call for each event.
+
+If the values are large, start the node as follows. That saves CPU time, and
+costs some tens of MB of memory.
+  $ node --heap-growing-percent=400 $(which rxraft) node …
 `;
 
 export function main(): Promise<void> {

@@ -1,4 +1,4 @@
-/** Runs the commands and the program of docs/guides/security.md and its reference. */
+/** Runs the commands and the program of docs/guides/security.md. */
 import { execFile, execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { Snippets } from '../snippets.js';
 import type { ProcessResult } from './cluster.js';
 import { cleanUp, program, Run, temporaryFolder } from './cluster.js';
 
-const page = new Snippets(['docs/guides/security.md', 'docs/reference/security.md'], 'security');
+const page = new Snippets('docs/guides/security.md', 'security');
 const blocks = page.text.match(/(?<=```sh\n)[^`]*/g) ?? [];
 const unused = new Set(blocks);
 const folder = temporaryFolder();
@@ -50,8 +50,13 @@ afterAll(async () => {
   page.remove();
 });
 
+it('the program of the manual compiles', () => {
+  expect(page.programs).toHaveLength(1);
+  expect(page.compileErrors()).toEqual([]);
+});
+
 it('the commands of the manual start a cluster in which each client has its rights', async () => {
-  const operating = new Snippets('docs/guides/cluster.md', 'security').text;
+  const operating = new Snippets('docs/guides/production.md', 'security').text;
   const [, start = ''] = /^rxraft (node --id n1[^`]*)```/m.exec(operating) ?? [];
   const nodes = addresses.map((address, at) => {
     const own = start.replace(/\bn1(?!=)/g, `n${at + 1}`).replace(/(?<=listen )\S+/, address);

@@ -15,7 +15,7 @@ afterEach(cleanUp);
 const read = (file: string): string =>
   readFileSync(fileURLToPath(new URL(`../../${file}`, import.meta.url)), 'utf8');
 
-const manual = read('docs/guides/cluster.md') + read('docs/reference/cluster.md');
+const manual = read('docs/guides/production.md');
 
 /** The command line of the program in each container, by the DNS name of the container. */
 type Containers = Readonly<Record<string, readonly string[]>>;
@@ -129,7 +129,7 @@ it.each([
   expect((await client('get', 'color').ended).stdout.toString()).toBe('blue');
 });
 
-it('a StatefulSet grows and shrinks as docs/guides/cluster.md says', async () => {
+it('a StatefulSet grows and shrinks as docs/guides/production.md says', async () => {
   const containers = podsOf(read('examples/kubernetes.yaml'));
   const network = new Network();
   await network.startAll(containers);
@@ -145,7 +145,7 @@ it('a StatefulSet grows and shrinks as docs/guides/cluster.md says', async () =>
   expect((await fourth.ended).code).toBe(0);
 });
 
-it('a StatefulSet is restored from a backup as docs/reference/cluster.md says', async () => {
+it('a StatefulSet is restored from a backup as docs/guides/production.md says', async () => {
   const containers = podsOf(read('examples/kubernetes.yaml'));
   const network = new Network();
   const client = async (...args: string[]): Promise<string> => {

@@ -1,4 +1,4 @@
-/** Runs the commands of docs/guides/cluster.md and the other pages for operators. */
+/** Runs the commands of docs/guides/production.md and the other pages for operators. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -9,14 +9,8 @@ import { cleanUp, Cluster, program, Run, until, untilReady } from './cluster.js'
 import { Nodes } from './nodes.js';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
-const pages = [
-  ...['cluster', 'security', 'monitoring', 'recovery', 'key-value'].map((page) => `guides/${page}`),
-  'reference/key-value',
-  'reference/limits',
-  'guides/production',
-  ...['cluster', 'security', 'monitoring'].map((page) => `reference/${page}`),
-  'reference/recovery',
-];
+const guides = ['production', 'security', 'monitoring', 'recovery', 'key-value'];
+const pages = [...guides.map((page) => `guides/${page}`), 'reference/limits'];
 const manual = pages.map((page) => readFileSync(`${root}docs/${page}.md`, 'utf8')).join('\n');
 
 afterEach(cleanUp);
@@ -62,8 +56,8 @@ it('backs up, verifies, restores and recovers with the commands as they are writ
   const env = { ...process.env, RXRAFT_NODES: cluster.nodes.join() };
   // Twice, because a file of the week before is replaced.
   for (let nights = 0; nights < 2; nights += 1) execFileSync('sh', ['-c', line], { env });
-  // recovery-guide.test.ts runs the commands for the archive.
-  const form = /^rxraft ((backup|verify|restore|recover) (?!\S+\/shop).*?)( +#.*)?$/gm;
+  // recovery-guide.test.ts runs the commands for the archive, and erasure.ts the one with --force.
+  const form = /^rxraft ((backup|verify|restore|recover) (?!\S+\/shop|--force).*?)( +#.*)?$/gm;
   const commands = [...manual.matchAll(form)];
   expect(commands.map(([, , name]) => name)).toEqual(['backup', 'verify', 'restore', 'recover']);
   let stdout = '';

@@ -1,6 +1,6 @@
-/** Runs the program of docs/reference/cluster.md on a real node, with a mock of an object store. */
+/** Runs examples/files.ts on a real node, with a mock of an object store. */
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -10,7 +10,7 @@ import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import type { App, Procedure } from '../../adapters/app/index.js';
 import { startApp } from '../../adapters/app/node.js';
 import { freeAddresses } from '../free-addresses.js';
-import { Snippets } from '../snippets.js';
+import { errorsOf, Snippets } from '../snippets.js';
 
 interface Program {
   files: App<App['user'], App['tables'], Record<'finish' | 'remove', Procedure<'command', true>>>;
@@ -36,12 +36,16 @@ const bucket = createServer((request, response) => {
 }).listen(0, '127.0.0.1');
 await once(bucket, 'listening');
 
-const page = new Snippets(['docs/reference/cluster.md', 'docs/guides/production.md'], 'production');
+vi.stubEnv('BUCKET_URL', `http://127.0.0.1:${(bucket.address() as AddressInfo).port}`);
+vi.stubEnv('AWS_REGION', 'local');
+vi.stubEnv('AWS_ACCESS_KEY_ID', 'test');
+vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'test');
+
+const example = readFileSync(new URL('../../examples/files.ts', import.meta.url), 'utf8');
+const page = new Snippets('docs/guides/production.md', 'production');
 page.write(
   `import { defineApp } from 'rxraft/app';
    import { z } from 'zod';
-   export const bucketUrl = 'http://127.0.0.1:${(bucket.address() as AddressInfo).port}';
-   export const [accessKeyId, secretAccessKey, region] = ['test', 'test', 'local'];
    export const shop = defineApp({ user: z.string(), tables: {} }).app({});
    export const userOf = (cookie?: string) => cookie ?? null;`,
   'your-code',
@@ -49,17 +53,18 @@ page.write(
 
 afterAll(() => {
   bucket.close();
+  vi.unstubAllEnvs();
   page.remove();
 });
 
 // cluster/production.test.ts runs the program of the guide.
 it('compiles', () => {
   expect(page.compileErrors()).toEqual([]);
+  expect(errorsOf([page.write(example, 'example')])).toEqual([]);
 });
 
 it('serves a file to its owner, and erases removed and abandoned ones', async () => {
-  const [program = ''] = page.programs;
-  const { files, beginUpload, downloadUrl } = await page.start<Program>(program, 'files');
+  const { files, beginUpload, downloadUrl } = await page.start<Program>(example, 'files');
   const [listen = ''] = await freeAddresses(1);
   const folder = mkdtempSync(join(tmpdir(), 'files-'));
   const onError = vi.fn();

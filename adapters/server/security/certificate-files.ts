@@ -1,4 +1,7 @@
-/** Reads and checks a folder of `rxraft certs`, or a mounted TLS secret of Kubernetes. */
+/**
+ * Reads and checks a folder of `rxraft certs`, or a mounted TLS secret of Kubernetes. To trust only
+ * the certificates of one intermediate authority, list it in `ca.pem` without its root.
+ */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
