@@ -28,14 +28,18 @@ Examples:
 
 With --app, the module's default export, or its only exported app, is rehearsed.
 The module must not call startApp. The data in --from is never changed.
-With --export, the report goes to standard error.
+With --export, the report goes to standard error, and the export lacks the
+records that fail. Triggers run, but their passes over stored records do not.
+The private copies take about twice the size of the data: in temporary SQLite
+files from Node 22.13 on, and otherwise in memory.
 
 For TypeScript, give the compiled file, or install tsx and set
 NODE_OPTIONS='--import tsx'. From 22.18 on, Node runs a .ts file itself, if it
 only has to remove types and the imports name .ts files.
 
-The exit code is 1 if a record would fail, if a table would lose records and
---may-delete does not name it, or if the app lacks a migration that has run.`;
+The exit code is 1 if a record would fail, if a migration would exceed its
+mayDelete, if a table would lose records and --may-delete does not name it,
+or if the app lacks a migration that has run.`;
 
 export function addRehearseCommand(program: Command): void {
   const reducerHelp = 'module with reducer, initialState, version and previous';

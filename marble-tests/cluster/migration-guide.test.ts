@@ -1,5 +1,5 @@
-/** Runs the commands of changing-an-app.md and migrations.md, and compares what they print. */
-import { existsSync } from 'node:fs';
+/** Runs the commands of changing-an-app.md and mistaken-migration/, and compares their output. */
+import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
@@ -10,14 +10,15 @@ import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 import { consoleBlocks, terminal } from './terminal.js';
 
-const guide = new Snippets(
-  ['docs/guides/changing-an-app.md', 'docs/reference/migrations.md'],
-  'migration-guide',
-);
-const mistaken = /```js\n([^]*?)```/.exec(guide.text)?.[1] ?? '';
+const guide = new Snippets('docs/guides/changing-an-app.md', 'migration-guide');
+const fixture = (name: string): string =>
+  readFileSync(new URL(`mistaken-migration/${name}`, import.meta.url), 'utf8');
+const mistaken = fixture('shop.mjs');
 const corrected = mistaken.replace('old.active', 'old.isActive');
 const blocks = consoleBlocks(guide.text);
-const [firstRehearsal = '', rehearsal = '', correction = '', wayBack = ''] = blocks;
+const [firstRehearsal = '', correction = ''] = blocks;
+const rehearsal = fixture('rehearsal.txt');
+const wayBack = fixture('way-back.txt');
 const folder = dirname(guide.write('', 'shop', 'js'));
 const [listen = ''] = await freeAddresses(1);
 const { shell, type } = terminal(folder, listen);
@@ -72,7 +73,7 @@ it('the guide rehearses its migration on a backup, and deploys it', async () => 
 });
 
 it('a rehearsal shows the mistake, and brings back what its deploy has deleted', async () => {
-  expect(blocks).toHaveLength(4);
+  expect(blocks).toHaveLength(2);
   const printed = vi.spyOn(console, 'log').mockReturnValue();
   await fill();
   guide.write(mistaken, 'shop', 'js');
@@ -81,8 +82,8 @@ it('a rehearsal shows the mistake, and brings back what its deploy has deleted',
   const { node, log } = await deploy(mistaken, 'mistaken');
   await expect.poll(log).toContain('is complete');
   const revision = /--at (\d+)/.exec(log())?.[1] ?? '';
-  const line = /```text\n(.*)/.exec(guide.text)?.[1];
-  expect(log()).toContain(line?.replaceAll('28672', revision));
+  const line = fixture('log.txt').trim();
+  expect(log()).toContain(line.replaceAll('28672', revision));
   await node.stop();
 
   const last = await deploy(corrected, 'corrected');

@@ -1,4 +1,4 @@
-/** Runs the program and the commands of the guide and the reference on triggers. */
+/** Runs the program and the commands of the guide to triggers. */
 import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { noop } from 'rxjs';
 import type { App } from '../../adapters/app/index.js';
@@ -9,10 +9,17 @@ import { Snippets } from '../snippets.js';
 import { cleanUp, temporaryFolder, until } from './cluster.js';
 import { consoleBlocks, terminal } from './terminal.js';
 
-const guide = new Snippets(
-  ['docs/guides/triggers.md', 'docs/reference/triggers.md'],
-  'trigger-guide',
-);
+const guide = new Snippets('docs/guides/triggers.md', 'trigger-guide');
+
+const status = `$ rxraft status
+a has the trigger revenue of orders, which has missed changes: repair what it
+keeps, and run rxraft dismiss revenue. …
+`;
+const line = '{"key":"o9","record":{"cents":50}}';
+const load = `$ echo '${line}' | rxraft import orders --triggers writes 2>&1
+Triggers wrote to totals 1 time.
+Imported 1 record.
+`;
 
 afterEach(cleanUp);
 afterEach(() => guide.remove());
@@ -21,7 +28,7 @@ it('a total includes stored orders, and is repaired after a rollback', async () 
   const [listen = ''] = await freeAddresses(1);
   const folder = temporaryFolder();
   const { shell, type } = terminal(folder, listen);
-  const [first = '', load = '', status = '', repair = '', ...rest] = consoleBlocks(guide.text);
+  const [first = '', repair = '', ...rest] = consoleBlocks(guide.text);
   expect([...rest, ...guide.compileErrors()]).toEqual([]);
   const { shop } = await guide.start<{ shop: App }>(guide.programs[0] ?? '', 'shop');
   const earlier = { ...shop, procedures: {} };

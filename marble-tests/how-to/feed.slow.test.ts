@@ -10,7 +10,7 @@ interface Event {
   readonly order: unknown;
 }
 
-/** It skips repeated events, as the page demands. */
+/** It skips repeated events, as feed.ts demands. */
 class Receiver {
   state: 'up' | 'down' | 'without answers' = 'up';
   calls = 0;
@@ -59,7 +59,10 @@ it('keeps the order if the leader is lost between a delivery and its answer', as
 });
 
 it('outlasts an outage that is longer than all attempts of a task', async () => {
-  const code = programOf('feed').replace('});\nconst proceed', '}, { attempts: 2 });const proceed');
+  const code = programOf('feed').replace(
+    '});\n\nconst proceed',
+    '}, { attempts: 2 });const proceed',
+  );
   const { shop, receiver, expectDelivered } = await start('down', code);
   await shop.import('orders', orders(150));
   await shop.skipMinutes(5.5);

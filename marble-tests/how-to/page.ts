@@ -1,20 +1,21 @@
-/** The programs of docs/guides/how-tos.md and changing-an-app.md. */
+/** The programs of examples/shop, and the change of shape in docs/guides/changing-an-app.md. */
 import { readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 
-const page = ['how-tos', 'changing-an-app']
-  .map((name) => readFileSync(new URL(`../../docs/guides/${name}.md`, import.meta.url), 'utf8'))
-  .join('\n');
+const page = readFileSync(new URL('../../docs/guides/changing-an-app.md', import.meta.url), 'utf8');
 
-/** The block that begins with the comment `// NAME.ts`. */
+export function exampleFile(name: string): string {
+  return fileURLToPath(new URL(`../../examples/shop/${name}.ts`, import.meta.url));
+}
+
+/** The source text, so that a test can replace `your-code.js`, or deploy another version. */
 export function programOf(name: string): string {
-  const [, code] = new RegExp(`\`\`\`ts\n// ${name}\\.ts\n([^]*?)\`\`\``).exec(page) ?? [];
-  if (code === undefined) throw new Error(`the page has no ${name}.ts`);
-  return code;
+  return readFileSync(exampleFile(name), 'utf8');
 }
 
 /** `shape.ts` before the change, and after each deploy. An empty line ends a hunk of a diff. */
 export function shapePrograms(): string[] {
-  let code = programOf('shape');
+  let code = /```ts\n\/\/ shape\.ts\n([^]*?)```/.exec(page)?.[1] ?? '';
   const programs = [code];
   for (const [, diff = ''] of page.matchAll(/```diff\n([^]*?)```/g)) {
     for (const hunk of diff.split(/(?<=\n)\n/)) {

@@ -1,51 +1,31 @@
-/** The REST route of docs/guides/how-tos.md, on a real port and a node in virtual time. */
+/** The REST route of examples/shop, on a real port and a node in virtual time. */
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import express from 'express';
-import { afterAll, expect, it, onTestFinished } from 'vitest';
-import type { App } from '../../adapters/app/index.js';
-import type { CallOptions } from '../../adapters/app/node.js';
+import { expect, it, onTestFinished } from 'vitest';
+import type { AppNode, CallOptions } from '../../adapters/app/node.js';
+import { rest } from '../../examples/shop/rest.js';
+import { shop } from '../../examples/shop/your-code.js';
 import { SteppedCluster } from '../app/stepped-cluster.js';
-import { errorsOf, Snippets } from '../snippets.js';
-import { programOf } from './page.js';
-
-const snippets = new Snippets('docs/guides/how-tos.md', 'how-to-rest');
-afterAll(() => snippets.remove());
-
-const yourCode = `
-import { defineApp, Refused, table } from 'rxraft/app';
-import { z } from 'zod';
-const { app, command } = defineApp({ user: z.string(), tables: { orders: table(z.int()) } });
-export const partnerOf = (header?: string) => header || null;
-export const shop = app({
-  order: command(z.object({ cents: z.int() }), ({ db }, { cents }) => {
-    if (cents === 0) throw new Refused('empty');
-    db.orders.set(String(db.orders.count()), cents);
-    return db.orders.count();
-  }),
-});`;
 
 async function served() {
-  const { shop } = await snippets.start<{ shop: App }>(yourCode, 'your-code');
-  const { rest } = await snippets.start<{ rest: (node: unknown) => express.Router }>(
-    programOf('rest'),
-    'rest',
-  );
   const cluster = new SteppedCluster(shop, { ids: ['b'], timeoutMs: 100, writeMs: { b: 300 } });
   await cluster.pass(5000);
   const as = (user: string, options: CallOptions) => {
     server.emit('called');
     return cluster.node('b').as(user, options);
   };
-  const server = express().use(rest({ as })).listen(0, '127.0.0.1');
+  const server = express()
+    .use(rest({ as } as AppNode<typeof shop>))
+    .listen(0, '127.0.0.1');
   onTestFinished(() => server.close().closeAllConnections());
   await once(server, 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/orders`;
   /** Resolves when the route has the post. No virtual time passes meanwhile. */
   async function post(key: string, cents: unknown, signal: AbortSignal | null = null) {
     const headers = {
-      Authorization: 'ann',
+      Authorization: 'Bearer demo',
       'Idempotency-Key': key,
       'Content-Type': 'application/json',
     };
@@ -69,11 +49,6 @@ async function served() {
     ask: async (key: string, cents: unknown) => (await post(key, cents))(),
   };
 }
-
-it('compiles', () => {
-  snippets.write(yourCode, 'your-code');
-  expect(errorsOf([snippets.write(programOf('rest'), 'rest')])).toEqual([]);
-});
 
 it('makes one order for a key, and gives each failure its status', async () => {
   const { cluster, url, ask } = await served();

@@ -1,4 +1,4 @@
-/** Runs a program of the page on three nodes in virtual time, with an operator. */
+/** Runs a program of the shop on three nodes in virtual time, with an operator. */
 import { noop } from 'rxjs';
 import { onTestFinished, vi } from 'vitest';
 import type { z } from 'zod';

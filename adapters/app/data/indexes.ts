@@ -1,6 +1,8 @@
 /**
  * What each node derives from the commits of its store, and builds again from a snapshot. A node on
- * disk stores it, and fills and drops indexes in steps when its program has changed.
+ * disk stores it, and fills and drops indexes in steps when its program has changed. An index is
+ * new if its fields, their `defaults`, its `each` list or its uniqueness differ, whatever its name.
+ * A dropped index counts towards `maxStateBytes` until its entries are deleted.
  */
 import type { Observable } from 'rxjs';
 import { Subject } from 'rxjs';

@@ -4,6 +4,8 @@
  * A Standard Schema does not list its fields, so a field is unknown if the schema strips it, or
  * refuses it as undeclared. An unknown field of a new value is stored only if the replaced record,
  * or one that the run has read from the table, has that unknown field with the same value.
+ * Strict schemas of zod, valibot and ArkType keep such fields, too. Other strict schemas, and a
+ * `v.union` of strict objects, refuse the write.
  *
  *     stored                new value                          result
  *     { n: 1, note: 'a' }   { n: 2, note: 'a' }                { n: 2, note: 'a' }

@@ -11,7 +11,8 @@ export const triggerModes = ['all', 'writes', 'none'] as const;
  * - `writes`: they run and write records, but what they schedule or cancel is dropped, and counted.
  *   So totals stay right, and no mail or payment is repeated.
  * - `none`: they do not run, and you vouch for their results. This is for a change of shape. A
- *   migration that deletes a record sets `hasMissed` of `triggerState`.
+ *   migration that deletes a record sets `hasMissed` of `triggerState`, and so does an operator
+ *   who corrects or deletes a record during that migration.
  */
 export type TriggerMode = (typeof triggerModes)[number];
 
@@ -19,7 +20,8 @@ export interface MigrationOptions {
   /**
    * How many records of its table the migration may delete. It stops before it would delete one
    * more, and a deploy with corrected code or a higher number goes on from there. Give about the
-   * number that you expect, or `Infinity` to drop a table. Default 0.
+   * number that you expect, or `Infinity` to drop a table. What triggers delete in other tables
+   * does not count. Default 0.
    */
   readonly mayDelete?: number;
   /** What the table's triggers do. If it has triggers, the node does not start without this. */
@@ -41,6 +43,10 @@ const rulesKey = Symbol.for('rxraft.migration');
  * `change` gets a record as it is stored, without the table's `defaults`, and its key. It returns
  * the new record, or null to delete it. The result of the table's last migration gets the
  * `defaults`, and must pass the schema. A test can call the returned function like `change`.
+ *
+ * The leader migrates in batches, and the next leader continues. `onWarning` gets the counts after
+ * the first batch, at each later failure, and at the end. After a failure, the leader tries again
+ * with growing pauses. A migration whose function has changed continues at once.
  *
  * @example
  * ```ts

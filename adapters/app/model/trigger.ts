@@ -9,6 +9,7 @@ export type TriggerContext<Tables extends TableDefinitions> = Pick<
   'db' | 'now' | 'schedule' | 'cancel'
 >;
 
+/** Both records include the table's `defaults`. The fields of a login's table are `unknown`. */
 export interface TriggerChange<Row> {
   readonly key: string;
   /** The record before the write. Undefined if it is new, or if `existing` shows a stored one. */
@@ -20,7 +21,8 @@ export interface TriggerChange<Row> {
   readonly after: Row | undefined;
   /**
    * The name of the migration, if a migration makes this write, or an operator during one. `before`
-   * and `after` may then have older shapes than their type says.
+   * and `after` may then have older shapes than their type says. The triggers that this trigger's
+   * own writes fire get the new shape, and no `migration`.
    */
   readonly migration?: string;
 }
@@ -36,6 +38,10 @@ export interface TriggerOptions {
 
 export type Trigger = Procedure<'trigger', false, []>;
 
+/**
+ * A login deletes dependent records in batches of 200, so their triggers may make three writes for
+ * each. At `maxStateBytes`, a login is refused if its trigger writes to the app's own tables.
+ */
 export interface DefineTrigger<Tables extends TableDefinitions, Context = TriggerContext<Tables>> {
   <Name extends (keyof Tables & string) | `auth.${string}`>(
     table: Name,

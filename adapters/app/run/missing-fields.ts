@@ -1,6 +1,8 @@
 /**
  * Warns of fields that the type of a table promises, and that its stored records lack. Reads do not
- * apply the schema, so a node gives it the first records of each table after a start.
+ * apply the schema, so a node gives it the first records of each table after a start. If the schema
+ * refuses a record, only required fields are named. With valibot, a required field that a transform
+ * removes is named, too: ignore that warning.
  */
 import type { Observable, SchedulerLike } from 'rxjs';
 import {
