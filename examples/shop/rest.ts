@@ -25,7 +25,8 @@ export const rest = (node: AppNode<typeof shop>): express.Router =>
       requestId: request.get('Idempotency-Key'),
     });
     try {
-      response.status(201).json(await command.order(request.body));
+      // The command checks its input.
+      response.status(201).json(await command.order(request.body as { cents: number }));
     } catch (error) {
       if (!(error instanceof AppError)) throw error;
       const { code, outcome, issues } = error; // its message may name your nodes
