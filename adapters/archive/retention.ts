@@ -3,7 +3,10 @@ import { rm } from 'node:fs/promises';
 import type { BaseFile, Listing } from './files.js';
 import { listGroup } from './files.js';
 
-/** Keeps the newest base before the window, and everything after it. */
+/**
+ * Keeps the newest base before the window, and everything after it. So a node whose disk is too
+ * full for a new base can't delete its last one to make room.
+ */
 export async function prune(
   { bases, groups }: Listing,
   keepMs: number,

@@ -1,6 +1,7 @@
 /**
  * The folder of a stopped node as a source: its snapshot, and the committed entries after it. It
  * takes no lock and repairs nothing, so the folder may be read-only.
+ * A copy needs `cp -a`: the modification time of the snapshot tells which moments it covers.
  */
 import { stat } from 'node:fs/promises';
 import { uniqueNodes } from '../../lib/cluster-config.js';

@@ -38,7 +38,14 @@ It prints how to start the node and add others. If it is interrupted, run it
 again. Only an app can be held: without a hold, the timers and tasks that are
 due in the restored data run as soon as you start the app.
 
-For --after-index, see "Revisions after a restore" in docs/reference/archive.md.
+Data that was on hold stays on hold. A restore runs no trigger. Keep onDisk
+if the old nodes had it, unless the data fits into memory.
+
+Revisions and lock tokens must not repeat those of the lost cluster, so the new
+log begins at least a billion entries after the source. That is too few if the
+cluster has since averaged over 1,000 entries a second, or was restored or
+recovered. Then give --after-index the highest index that it may have reached.
+To get an index from a lock token, divide the token by 4096.
 `;
 
 const recoverHelp = `

@@ -39,6 +39,9 @@ of intended deletions before the import:
   $ rxraft import lost.jsonl --missing --triggers writes
 
 With --from, a bare word is a table, so write a file as ./NAME or NAME.jsonl.
+The records are then as they were stored, without defaults, and unchecked.
+Large data needs room in TMPDIR, or before Node 22.13 in memory. A killed
+export leaves a copy of your data in TMPDIR/rxraft-past-*, so delete that.
 `;
 
 interface ExportFlags extends ReaderFlags, SelectionFlags {

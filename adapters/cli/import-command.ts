@@ -24,8 +24,33 @@ With --key, the import reads plain rows, as JSON Lines, a JSON array or CSV.
 Each value gets its type from the table's schema, or from --types:
   $ rxraft import cards cards.csv --key id --types due=ms
 
+  text      any text, or a JSON number with all its digits
+  number    -1234.5 or 1e3, unless it would be rounded
+  boolean   true, t, yes, y, 1 and their opposites, in any case
+  date      an ISO time, or milliseconds of 12 or 13 digits. A day without a
+            time begins at midnight in UTC, or in --zone
+  epoch-s, epoch-ms
+            like date, but each number is Unix seconds, or milliseconds.
+            Birthdays in milliseconds need epoch-ms: those near 1970 are short
+  ms, iso   like date, but stored as milliseconds since 1970, or as ISO text
+  bytes     \\x00ff, as Postgres writes it
+  json      a cell with JSON
+epoch-s, epoch-ms, ms, iso and bytes never come from the schema.
+Options name the columns as the file does, also those that you rename.
+
+If the key's column is a number, 8.0 and 008 both give the key 8. If the schema
+lacks that column, the record does not store it. A repeated key is refused.
+
+JSON's null and the text of --null mean no value: the field gets null if it
+allows that, and otherwise its default. "" is the empty text in a text field,
+and elsewhere no value. With --null NULL, an empty cell is like "". Without,
+it is no value, or the empty text in a field that needs a text.
+
 The import stops at the first line that is refused. With --missing, it goes
 on, and names such lines and those that differ from the stored record.
+Only a refused line makes the exit code 1. Even with --missing, the import stops
+if the cluster is full or silent, or if it can't find the next row. It then
+writes no --rest file, so repeat it.
 
 --triggers says what the triggers of the tables do:
   all     they run, as for any write: for new data
@@ -34,7 +59,7 @@ on, and names such lines and those that differ from the stored record.
 Without the flag, they run as with all, but the import stops before a trigger
 changes another table that it has filled, because a total could count twice.
 
-The exact rules are in docs/reference/import-and-export.md.
+The import skips the records of a presence, whose pages are not connected.
 `;
 
 export function addImportCommand(program: Command): void {

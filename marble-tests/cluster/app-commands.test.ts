@@ -7,6 +7,10 @@ import { Snippets } from '../snippets.js';
 import { cleanUp, program, Run, temporaryFolder } from './cluster.js';
 
 const snippets = new Snippets('docs/guides/app-data.md', 'app-commands');
+const page = readFileSync(
+  new URL('../../docs/guides/operating-an-app.md', import.meta.url),
+  'utf8',
+);
 const folder = temporaryFolder();
 const env = { RXRAFT_NODES: '' };
 const seat = '{"owner":"bob","since":0,"isPaid":true}';
@@ -24,9 +28,6 @@ beforeAll(async () => {
 afterAll(() => cleanUp().finally(() => snippets.remove()));
 
 it('runs the commands of the manual', async () => {
-  const page = ['guides/operating-an-app', 'reference/import-and-export']
-    .map((name) => readFileSync(new URL(`../../docs/${name}.md`, import.meta.url), 'utf8'))
-    .join('\n');
   const blocks = [...page.matchAll(/```sh\n([^`]*)/g)]
     .map(([, block = '']) => block)
     .filter((block) => block.includes('rxraft import'));
@@ -41,10 +42,6 @@ it('runs the commands of the manual', async () => {
 });
 
 it('holds, counts and cancels the work, as the manual does', async () => {
-  const page = readFileSync(
-    new URL('../../docs/guides/operating-an-app.md', import.meta.url),
-    'utf8',
-  );
   const block = /```sh\n(rxraft hold[^`]*)/.exec(page)?.[1] ?? '';
   const before = `rxraft run hold A3 --as '{"id":"cy"}'`;
   const script = `rxraft() { node "${program}" "$@"; }\n${before}\n${block}rxraft list '$timers/'`;

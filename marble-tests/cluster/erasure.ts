@@ -1,4 +1,4 @@
-/** Runs the steps of docs/guides/erasure.md with its commands, on real processes. */
+/** Runs the steps of "Erase a person" in docs/guides/recovery.md, on real processes. */
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -175,11 +175,11 @@ class Machine {
 
 /** Defines a test for each kind of node, with one node and with three. */
 export function testErasure(kinds: readonly Kind[], more: { readonly onDisk?: true }): void {
-  const pages = ['docs/guides/erasure.md', 'docs/reference/archive.md'];
-  const snippets = new Snippets(pages, `erasure-guide-${more.onDisk ?? false}`);
+  const snippets = new Snippets('docs/guides/recovery.md', `erasure-guide-${more.onDisk ?? false}`);
   snippets.compile(clockModule, 'clock');
   const file = snippets.compile(nodeProgram, 'node');
-  const blocks = Array.from(snippets.text.matchAll(/```sh\n([^`]*)/g), ([, block = '']) => block);
+  const section = snippets.text.split('\n## ').find((text) => text.startsWith('Erase a')) ?? '';
+  const blocks = Array.from(section.matchAll(/```sh\n([^`]*)/g), ([, block = '']) => block);
   const [deleteData = '', search, snapshot, restart, empty, ...rest] = blocks;
   const [restore = '', removeOld, check, clearArchive, endAlarm] = rest;
   afterEach(cleanUp);

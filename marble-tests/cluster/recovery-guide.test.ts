@@ -11,8 +11,10 @@ afterAll(() => snippets.remove());
 
 const all = ['a', 'b', 'c'];
 
+/** The shell blocks of a section and of its subsections. */
 function blocksOf(title: string): string[] {
-  const section = snippets.text.split('\n## ').find((text) => text.startsWith(title)) ?? '';
+  const form = new RegExp(`\n(##+) ${title}\n(.*?)\n(?!\\1#)##+ `, 's');
+  const section = form.exec(snippets.text)?.[2] ?? '';
   return Array.from(section.matchAll(/```sh\n([^`]*)/g), ([, block = '']) => block);
 }
 
@@ -142,7 +144,9 @@ it('brings an overwritten record back, and a deleted one from a backup', async (
 });
 
 it('brings back what a migration and its triggers have deleted', async () => {
-  const [hold, bringBack = 'false', resume] = blocksOf('A migration deleted records');
+  const [hold] = blocksOf('I deleted a table');
+  const [bringBack = 'false'] = blocksOf('A migration deleted records');
+  const [resume] = blocksOf('Cancel the wrong work, and resume');
   const shop = await Shop.open();
   shop.provider.stalls = /^refund/;
   await shop.kill(all);

@@ -10,10 +10,7 @@ import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 import { program, Run, temporaryFolder, until } from './cluster.js';
 
-export const snippets = new Snippets(
-  ['docs/guides/recovery.md', 'docs/reference/recovery.md'],
-  'recovery-guide',
-);
+export const snippets = new Snippets('docs/guides/recovery.md', 'recovery-guide');
 
 /** More than can be refunded at once. Their keys begin with c, and those of the load with n. */
 export const oldMembers = 80;

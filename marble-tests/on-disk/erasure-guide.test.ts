@@ -1,4 +1,4 @@
-/** docs/guides/erasure.md, with the data on disk. */
+/** "Erase a person" in docs/guides/recovery.md, with the data on disk. */
 import { testErasure } from '../cluster/erasure.js';
 import { inCampaign } from '../search.js';
 

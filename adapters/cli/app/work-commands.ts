@@ -19,6 +19,10 @@ interface CancelFlags extends ClientFlags {
 const holdHelp = `
 The hold lasts until rxraft resume. Running tasks are aborted, and run again
 after it. Commands, queries, triggers and migrations go on.
+During the hold, rxraft retry is refused.
+
+A former leader that is frozen or cut off learns of the hold late. Until then,
+it can still begin the attempts that it had claimed before.
 `;
 
 const cancelHelp = `

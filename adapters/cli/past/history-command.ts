@@ -27,6 +27,11 @@ For a table or a prefix, it also has the key:
 
 To read the data just before a change, give its
 revision minus 1 as --at to get or export.
+A time can't separate the writes of one millisecond.
+
+The time is "earlier" for a version from a snapshot, and "unknown" if the log
+has none. With --json, a line has time, revision, and one of record, value and
+"deleted":true. The exit code is 1 if the key has no version.
 `;
 
 export function addHistoryCommand(program: Command): void {

@@ -9,12 +9,23 @@ import { writeOutput } from '../output.js';
 import type { PastFlags } from './flags.js';
 import { fromHelp, parseSource, whileReading } from './flags.js';
 
+const help = `
+For a backup, verify checks the checksum. For an archive, it replays the files
+of each node, and prints the covered range. Expired files are a note, and a gap
+that its node has named is a gap. Any other missing or damaged file is a fault,
+and makes the exit code 1.
+
+verify can't tell whether the oldest files have expired or were lost, or whether
+a copy lacks the newest ones. So check the covered range.
+`;
+
 export function addVerifyCommand(program: Command): void {
   program
     .command('verify')
     .description('Check a backup or an archive, and print what it contains.')
     .argument('[path]', fromHelp)
     .option('--from <path>', 'the same as the argument', parseSource)
+    .addHelpText('after', help)
     .action(async (argument: string | undefined, { from }: PastFlags) => {
       const [path, other] = [argument, from].filter((each) => each !== undefined);
       if (path === undefined || other !== undefined) {

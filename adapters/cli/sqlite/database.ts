@@ -1,4 +1,4 @@
-/** Creates an SQLite file that appears only when it is complete. */
+/** Creates an SQLite file that only its owner can read. It appears when it is complete. */
 import { randomBytes } from 'node:crypto';
 import { closeSync, fsyncSync, lstatSync, openSync, rmSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
