@@ -32,6 +32,10 @@ export interface LocalApp<A extends App> extends NodeHandle, Api<A, false> {
    * Returns all commands and queries for a user, also the internal ones. Use it in your routes. The
    * result needs no closing. Throws a TypeError if the user or the options are invalid.
    *
+   * An input keeps its dates, bytes, bigints and NaN. An instance of a class, such as a DTO,
+   * becomes a plain object with its public fields and getters. A `Map`, a `Set` or a cycle fails
+   * with `rxraft/invalid`.
+   *
    *     await node.as(user, { signal, requestId: request.get('Idempotency-Key') }).command.pay(7);
    */
   readonly as: ((user: UserOf<A>, options?: CallOptions) => Api<A, boolean>) &
@@ -50,6 +54,9 @@ export interface LocalApp<A extends App> extends NodeHandle, Api<A, false> {
    * The committed changes that this node applies from now on, in order. Errors if the node fails,
    * rebuilds its file, or falls so far behind that it gets a snapshot. For effects that must
    * happen, use a task.
+   *
+   * To miss no record, subscribe first, and then call `read`. After a crash, the stream may repeat
+   * the last changes, with their original revisions.
    */
   readonly changes$: <Name extends keyof A['tables'] & string>(
     table: Name,

@@ -11,8 +11,12 @@ import { listen, newFolder } from '../app/served.js';
 import { freeAddresses } from '../free-addresses.js';
 import { chromium } from './chromium.js';
 
-const { guide, files, plansWithActiveOrg: plans } = loginGuide('organizations');
-const server = files.get('plans-server.ts') ?? '';
+const {
+  guide,
+  files,
+  plansWithActiveOrg: plans,
+  serverWithActiveOrg: server,
+} = loginGuide('organizations');
 
 afterAll(() => guide.remove());
 

@@ -1,4 +1,4 @@
-/** Compiles the files of docs/guides/login.md and its reference, and runs them. */
+/** Compiles the files of docs/guides/login.md, and runs them. */
 import type { Server } from 'node:http';
 import { firstValueFrom } from 'rxjs';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
@@ -9,7 +9,7 @@ import { newFolder, PlainPage } from '../app/served.js';
 import { freeAddresses } from '../free-addresses.js';
 import { errorsOf } from '../snippets.js';
 
-const { guide, files, plansWithActiveOrg } = loginGuide('login');
+const { guide, files, plansWithActiveOrg, serverWithActiveOrg } = loginGuide('login');
 const server = files.get('server.ts') ?? '';
 const paths = [...files].map(([file, code]) => {
   const [, name = '', extension] = /(.*)\.(\w+)/.exec(file) ?? [];
@@ -23,13 +23,12 @@ it('compiles', () => {
   const variants = [
     guide.write(plansWithActiveOrg, 'active-plans'),
     guide.write(server.replaceAll('team', 'plans'), 'server-with-plans'),
+    guide.write(serverWithActiveOrg, 'active-server'),
   ];
   expect(errorsOf([...paths, ...variants])).toEqual([]);
 });
 
-// The reference's own test. browser/organizations.test.ts runs the page and the second server.
-await import(/* @vite-ignore */ paths.find((path) => path.endsWith('plans.test.ts')) ?? '');
-
+// browser/organizations.test.ts runs the page, and the variants with an active organization.
 it('lets only an owner remove a plan, and only one of that organization', async () => {
   type Plans = App<
     App['user'],

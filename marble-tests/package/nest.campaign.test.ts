@@ -103,6 +103,34 @@ it('ends at SIGTERM with an open stream and an open page, and frees its folder',
   expect(await (await restarted.ask('/seats/mine')).json()).toContain('B1');
 });
 
+/** Replaces the provider with a node in memory, as the page advises. */
+const controllerSpec = `
+  import { Test } from '@nestjs/testing';
+  import { AppCluster } from 'rxraft/testing';
+  import request from 'supertest';
+  import { AppModule } from './app.module';
+  import { seats } from './seats';
+  import { SEATS } from './seats.provider';
+
+  jest.mock('./your-code', () => ({ userOf: () => ({ id: 'ann' }) }));
+
+  it('refuses a seat that is taken', async () => {
+    const cluster = new AppCluster(seats);
+    const module = await Test.createTestingModule({ imports: [AppModule] })
+      .overrideProvider(SEATS)
+      .useValue(cluster.node('a'))
+      .compile();
+    const app = await module.createNestApplication().init();
+    try {
+      const hold = () => request(app.getHttpServer()).post('/seats').send({ seat: 'A1' });
+      await hold().expect(201);
+      await hold().expect(409, { code: 'taken', message: 'A1 is taken', outcome: 'notApplied' });
+    } finally {
+      await app.close();
+      await cluster.stop();
+    }
+  }, 30_000);`;
+
 /** A real node under Jest, with the page's provider, filter and controller. */
 const furtherSpecs = `
   import { Body, Controller, Post, type INestApplication } from '@nestjs/common';
@@ -165,6 +193,7 @@ const furtherSpecs = `
   });`;
 
 it('passes its tests with the generated configuration of Jest, which then exits', async () => {
+  write('src/seats.controller.spec.ts', controllerSpec);
   write('src/further.spec.ts', furtherSpecs);
   const jest = async (script: string): Promise<unknown> =>
     JSON.parse(

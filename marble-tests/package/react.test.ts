@@ -14,17 +14,22 @@ const blocksOf = ({ text }: Snippets): string[][] => [
   ...text.matchAll(/```tsx?\n\/\/ (\S+)\.(tsx?)\n([^]*?)```/g),
 ];
 const imported = blocksOf(
-  new Snippets(
-    ['docs/guides/app-data.md', 'docs/guides/pages.md', 'docs/reference/pages.md'],
-    'react',
-  ),
-).filter(([, name]) => name === 'seats' || name === 'api' || name === 'fallback');
+  new Snippets(['docs/guides/app-data.md', 'docs/guides/pages.md'], 'react'),
+).filter(([, name]) => name === 'seats' || name === 'api');
+const fallback = `
+  import { useRecovery } from 'rxraft/react';
+
+  export function Fallback({ error, reset }: { error: Error; reset: () => void }) {
+    useRecovery(error, reset);
+    return <p role="alert">{error.message}</p>;
+  }`;
 const files = new Map(
   [...imported, ...blocksOf(guide)].map(([, name = '', extension, code = '']) => [
     name,
     guide.write(code, name, extension),
   ]),
 );
+files.set('fallback', guide.write(fallback, 'fallback', 'tsx'));
 guide.write("export { api } from '../../examples/board/app/api.js';", 'board-api');
 
 const load = <T>(name: string): Promise<T> =>

@@ -111,7 +111,10 @@ export class TableWrites implements Writer {
   }
 }
 
-/** Whether the delete of this record has begun. That holds also if its timer has failed. */
+/**
+ * Whether the delete of this record has begun. That holds also if its timer has failed, so a user
+ * stays logged out until that timer is cancelled or expires.
+ */
 export function isWaiting(db: object, record: RecordId): boolean {
   const timers = timersOf(Table.readerOf(tableOf(db, record[0])));
   return timers.get(`${cascadeCall}/${timerKey(deleteOf(record))}`) !== undefined;

@@ -64,6 +64,12 @@ export interface DefinedLogin<Options extends BetterAuthOptions> extends Login<O
    * For `attach`. A second argument makes the app's user from the result of `getSession`.
    *
    *     login.authenticate(auth, ({ user, session }) => ({ id: user.id, session: session.id }))
+   *
+   * A page keeps its session until it reconnects. After an impersonation, call `close` and
+   * `connect` to switch at once. A new session has no active organization until the page sets one.
+   *
+   * A script can connect with an API key, if that plugin has `enableSessionForAPIKeys`. The
+   * connection counts as one use, and ends when the key is deleted, disabled, expired or used up.
    */
   readonly authenticate: (<Found, User>(
     auth: CustomSessionSource<Found>,
@@ -107,6 +113,15 @@ export interface DefinedLogin<Options extends BetterAuthOptions> extends Login<O
  * Defines a login that keeps the users and sessions of Better Auth in the tables of an app. Give it
  * the options of Better Auth, with all plugins, OAuth providers and additional fields. It and the
  * functions of its result throw a ConfigError.
+ *
+ * - Tables and fields keep their default names in spite of `modelName` and `fields`.
+ * - A filter without an index, with `contains`, or without regard to case reads the whole table.
+ * - A transaction must fit the limits of a command. Dependent records count towards its 1,000
+ *   writes, so delete at most about 100 users in one.
+ * - Imports, `rxraft set` and direct calls of the adapter do not check references.
+ * - Until the leader's program has a new default, a write that filters by that field or increments
+ *   it does not see the default, and its transaction may fail with `conflict`.
+ * - `/revoke-other-sessions` ends at most `defaultFindManyLimit` sessions, by default 100.
  *
  * @example
  * ```ts

@@ -1,6 +1,9 @@
 /**
  * The storage of Better Auth's rate limiter. Each node counts its requests in memory. Tries of a
  * password or a code also count in the table `auth.rateLimit`, with one command each.
+ *
+ * With `rateLimit.storage: 'database'` all routes count in the table, and with `'memory'` none. A
+ * `customStorage` replaces both. A request that can't be counted gets the status 429.
  */
 import { AsyncResource } from 'node:async_hooks';
 import { randomUUID } from 'node:crypto';

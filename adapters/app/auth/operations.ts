@@ -55,6 +55,7 @@ export interface Writer extends View {
   deleteDependent(record: RecordId, field: string, above: readonly RecordId[]): void;
 }
 
+/** The records that `updateMany`, `deleteMany` and `onDelete` commit at a time. */
 export const batchRecords = 200;
 
 /** Keeps its writes in memory, and fires no trigger. A deleted record is gone at once. */

@@ -2,6 +2,8 @@
  * Carries the refusal of a trigger from the leader to the visitor. A trigger may use any code, also
  * one with which the login reports a conflict. So the leader marks the message, which nodes of all
  * releases pass on, and the node that has asked removes that mark.
+ *
+ * An OAuth callback redirects to its error page with the code.
  */
 import { APIError } from 'better-auth/api';
 import { Refused } from '../wire/errors.js';

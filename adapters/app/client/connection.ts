@@ -32,6 +32,7 @@ export interface ConnectionEvents {
 }
 
 const ping = '{"id":0,"type":"ping"}';
+/** The client leaves a silent node after 4 to 6 s, and with `maxPatience` after 34 to 36 s. */
 const checkMs = 2000;
 const maxPatience = 16;
 const longText = 8192;

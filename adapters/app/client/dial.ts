@@ -2,7 +2,13 @@
 import { closeCodes } from '../wire/frames.js';
 import type { Dial, Socket } from './connection.js';
 
-/** `wasRefused`: the node has refused the last URL, so a cached token needs renewing. */
+/**
+ * `wasRefused`: the node has refused the last URL, so a cached token needs renewing.
+ *
+ * If the function throws, it runs again within 3 seconds. Log its error yourself: the client omits
+ * it, because it may contain a token. A call that takes more than 4 seconds is repeated with more
+ * time.
+ */
 export type UrlFunction = (last: {
   readonly wasRefused: boolean;
 }) => string | readonly string[] | PromiseLike<string | readonly string[]>;

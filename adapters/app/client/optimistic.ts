@@ -35,6 +35,8 @@ export interface OptimisticView {
  *     call     ---x
  *     query    a--A--B------c
  *
+ * An update shows from the first live value on, so it does not change a preloaded value.
+ *
  * `predict` gets a copy of the input, but instances of classes in it are not copied. The updates of
  * each pending command run again for each new value. So to change many rows, send one command
  * instead of one for each row.

@@ -39,6 +39,9 @@ export interface Paged<Item> {
  * A refusal ends `state$` with an error. With the option `recovers: true`, `state$` instead emits a
  * state with `refusal` and no items, and has the items again when the user gets the right.
  *
+ * Each loaded page counts as one subscription. A change runs the query again only for the page that
+ * it affects.
+ *
  * @example
  * ```ts
  * import type { Observable } from 'rxjs';

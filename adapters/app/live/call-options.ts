@@ -11,6 +11,9 @@ export interface CallOptions {
   /**
    * Names one command of this user, in 1 to 128 characters. For at least an hour, a repetition on
    * any node gets the first outcome, and another command or input gets `rxraft/invalid`.
+   *
+   * An outcome is usually kept for up to 70 minutes, and counts towards `maxStateBytes`. To
+   * recognize later repetitions, store the key in a table. Queries ignore the id.
    */
   readonly requestId?: string | undefined;
 }

@@ -423,7 +423,12 @@ export interface AppBuilder<U extends Schema, Tables extends TableDefinitions> {
     /** Defines a query for tasks and the server, which no page can call. */
     readonly internal: GuardableQuery<false, QueryContext<OutputOf<U> | null, Tables> & Paging>;
   };
-  /** A query whose subscription keeps a record in the table. Its value is the key of that. */
+  /**
+   * A query whose subscription keeps a record in the table. Its value is the key of that.
+   *
+   * Check permissions in a guard, because the node does not watch the records that the presence's
+   * own function reads.
+   */
   readonly presence: DefinePresence<Tables, QueryContext<OutputOf<U>, Tables>>;
   /**
    * Defines async work, such as a call to another system, which a command starts with `schedule`.

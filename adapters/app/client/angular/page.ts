@@ -23,6 +23,8 @@ const noValue = 'the client is closed, or it runs on a server without provideSer
  * The client's timers run outside of Angular's zone, so the application becomes stable even while
  * it is offline. Until then, queries begin with the values that the server has rendered.
  *
+ * A part that hydrates later, as with `@defer`, loads its queries again.
+ *
  * @example
  * ```ts
  * import { InjectionToken } from '@angular/core';

@@ -25,6 +25,9 @@ const maxTimeoutMs = 60_000;
  * returns a new client, `node.as(user)`, or null without a user. The render waits for one value of
  * each subscribed query, and puts it into the HTML. Throws a TypeError.
  *
+ * Each query emits one value and completes. `paged` gives its first page, and `status$` is
+ * `connecting`. Give `retry` a `count`, because the render waits for all attempts.
+ *
  *     provideServerClient(SEATS, () => node.as(userOf(inject(REQUEST))));
  */
 export function provideServerClient<A extends App>(
