@@ -18,6 +18,8 @@ export default {
     'marble-tests/browser/dice-page.ts',
     'bench/transfers/postgres.ts',
     'examples/seats/{server.ts,page.tsx}',
+    'examples/shop/server.ts',
+    'examples/files.ts',
     'examples/board/{*.ts,app/*}',
     'marble-tests/mutants/hunt-process.ts',
     'marble-tests/on-disk/by-default/setup.ts',

@@ -35,7 +35,7 @@ export type { Applied, Member, Room, RoomOptions, RoomStatus, RoomStore } from '
  * `mayVote` or `about`.
  *
  * It errors with a StoreError if another tab has the database, a ConfigError if the room has
- * another `initialState`, Overloaded if the room is full, and StateDiffers if a majority has
+ * another `initialState`, and Overloaded if the room is full. It also errors if a majority has
  * another state. The streams of the `Room` then complete, so one `retry` is enough.
  *
  *     leave()          -----------l---

@@ -1,4 +1,7 @@
-/** Counts the pending requests of a node: those over HTTP, over WebSockets, and of its program. */
+/**
+ * Counts the pending requests of a node: those over HTTP, over WebSockets, and of its program. A
+ * forwarded request counts for its original client.
+ */
 import { FairLimit } from '../network/fair-limit.js';
 import type { StateMachineLimits } from '../state-machine/options.js';
 import { defaultLimits } from '../state-machine/options.js';

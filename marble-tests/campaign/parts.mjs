@@ -105,7 +105,7 @@ export const parts = {
     ),
   },
   cluster: {
-    about: 'all tests with real processes, on Node 20',
+    about: "all tests with real processes, and Keyv's own suite, on Node 20",
     jobs: shares(10).map((share) => vitest(20, `--mode cluster --shard ${share}`)),
   },
   releases: { about: 'further ways to upgrade', jobs: restOf(24, 'releases') },

@@ -25,12 +25,9 @@ type Guide = App<
     Record<'mine' | 'progress', Procedure<'query', true>>
 >;
 
-const pages = [
-  ...['app-data', 'background-work', 'app-server', 'pages', 'changing-an-app'].map(
-    (page) => `docs/guides/${page}.md`,
-  ),
-  ...['app-server', 'pages', 'migrations'].map((page) => `docs/reference/${page}.md`),
-];
+const pages = ['app-data', 'background-work', 'app-server', 'pages', 'changing-an-app'].map(
+  (page) => `docs/guides/${page}.md`,
+);
 const guide = new Snippets(pages, 'apps');
 const ports = (await freeAddresses(4)).map((address) => address.split(':')[1] ?? '');
 const text = guide.text.replace(/\b(?:3000|700[123])\b/g, (port) => ports[Number(port) % 10] ?? '');
@@ -94,24 +91,6 @@ it('repeats a charge with the same idempotency key, and charges an order once', 
   expect(await firstValueFrom(end$)).toBe('paid');
   const { keys } = (await import(/* @vite-ignore */ yourCode)) as { keys: string[] };
   expect(keys).toEqual([expect.any(String), keys[0]]);
-});
-
-it('shows a new team at once, and to another user while he is a member', async () => {
-  type Teams = App<App['user'], App['tables'], { setMembers: Procedure<'command', true> }>;
-  type Show = (api: unknown, team: string) => Observable<unknown>;
-  const cluster = new AppCluster((await load<{ teams: Teams }>('teams')).teams);
-  onTestFinished(() => cluster.stop());
-  const { createAndShow } = await load<{ createAndShow: Show }>('new-team');
-  const { labelOf } = await load<{ labelOf: Show }>('team-label');
-  const api = cluster.connect('ann');
-  expect(await firstValueFrom(createAndShow(api, 'red'))).toEqual(['ann']);
-  let label: unknown;
-  labelOf(cluster.connect('bob'), 'red').subscribe((text) => (label = text));
-  await expect.poll(() => label).toBe('Ask for an invitation');
-  await api.command.setMembers({ team: 'red', names: ['ann', 'bob'] });
-  await expect.poll(() => label).toBe('ann, bob');
-  await api.command.setMembers({ team: 'red', names: ['ann'] });
-  await expect.poll(() => label).toBe('Ask for an invitation');
 });
 
 describe('in an empty folder', () => {

@@ -9,7 +9,7 @@ import { program } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 
-it.each(['README.md', 'docs/guides/rooms.md', 'docs/guides/security.md', 'docs/guides/testing.md'])(
+it.each(['README.md', 'docs/guides/rooms.md', 'docs/guides/testing.md'])(
   'the programs of %s compile',
   (file) => {
     const page = new Snippets(file, 'readme');

@@ -6,6 +6,7 @@ import type { AppState } from '../data/app-state.js';
 import type { Reads } from '../data/reader.js';
 import { Reader } from '../data/reader.js';
 
+/** Beyond this, the queries that are under way start again. */
 const maxBytes = 32 << 20;
 
 export class EarlierState {

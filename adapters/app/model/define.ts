@@ -282,6 +282,7 @@ export interface GuardableQuery<
    * - To refuse the call, the guard throws a `Refused`. Returning `false` is an error.
    * - To allow the call, it returns nothing, or a plain object. The fields of that object are added
    *   to the context, and replace fields of the same name, such as `db`.
+   *   You can spread `db`, but not a single table, whose methods belong to its class.
    * - Guards chain, as in `.use(member).use(owner)`. Each one sees the fields of those before it.
    *
    * The guards of a live query run again before each new result, and when what they have read

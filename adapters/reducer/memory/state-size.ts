@@ -11,7 +11,10 @@ interface State {
   warn(text: string): void;
 }
 
-/** The bytes that the process uses, with garbage. `heap` includes `young`. */
+/**
+ * The bytes that the process uses. Garbage counts until the next major collection, which an idle
+ * process runs after about 100 s. `heap` includes `young`.
+ */
 export interface Usage extends Size {
   readonly young: number;
 }

@@ -2,6 +2,9 @@
  * Keeps the data within what a majority of the voters can hold. A voter that does not answer holds
  * nothing, so with one of three nodes down, the data must fit on both others. The leader asks all
  * members for their limits, and each follower copies the list of its leader.
+ *
+ * A non-voter does not lower the limit. The leader counts only the indexes of its own program, so a
+ * follower with a new index can exceed the limit during a deploy.
  */
 import type { Observable } from 'rxjs';
 import {

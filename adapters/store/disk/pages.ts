@@ -7,7 +7,10 @@ import type { Link } from './block.js';
 import { Block } from './block.js';
 import { Views } from './views.js';
 
-/** `commitBytes`: this many changed bytes start a commit. Two commits may be under way. */
+/**
+ * `commitBytes`: this many changed bytes start a commit. Two commits may be under way. Writes that
+ * are scattered over far more change a block for each record, and SQLite writes each block twice.
+ */
 export const pageLimits = { cacheBytes: 32 << 20, commitBytes: 16 << 20 };
 
 /** The page that links to all others. */
