@@ -10,7 +10,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { entryPoints } from '../entry-points.js';
@@ -20,6 +20,7 @@ import { sized } from '../search.js';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
 interface Manifest {
+  readonly allowScripts: Record<string, boolean>;
   readonly exports: Record<string, string | { readonly types: string }>;
   readonly dependencies: Record<string, string>;
   readonly peerDependencies: Record<string, string>;
@@ -73,7 +74,15 @@ describe('the package', () => {
     rmSync(cwd, { recursive: true });
     // light-my-request stays at 6.6, because later versions need a cookie for Node 22.
     expect(status, stderr).toBe(0);
-    expect(read('package-lock.json')).not.toContain('"deprecated"');
+    const { packages } = JSON.parse(read('package-lock.json')) as {
+      packages: Record<string, { deprecated?: string; hasInstallScript?: boolean }>;
+    };
+    const noisy = Object.entries(packages).filter(
+      ([path, { deprecated, hasInstallScript }]) =>
+        deprecated !== undefined ||
+        (hasInstallScript && !(basename(path) in manifest.allowScripts)),
+    );
+    expect(noisy.map(([path]) => path)).toEqual([]);
   });
 
   it('has no unused files, exports or dependencies', () => {
