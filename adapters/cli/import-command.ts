@@ -26,6 +26,7 @@ Each value gets its type from the table's schema, or from --types:
 
   text      any text, or a JSON number with all its digits
   number    -1234.5 or 1e3, unless it would be rounded
+  bigint    a whole number of any size
   boolean   true, t, yes, y, 1 and their opposites, in any case
   date      an ISO time, or milliseconds of 12 or 13 digits. A day without a
             time begins at midnight in UTC, or in --zone
@@ -48,9 +49,9 @@ it is no value, or the empty text in a field that needs a text.
 
 The import stops at the first line that is refused. With --missing, it goes
 on, and names such lines and those that differ from the stored record.
-Only a refused line makes the exit code 1. Even with --missing, the import stops
-if the cluster is full or silent, or if it can't find the next row. It then
-writes no --rest file, so repeat it.
+A line that differs leaves the exit code 0. Even with --missing, the import
+stops if the cluster is full or silent, or if it can't find the next row. It
+then exits with 1 and writes no --rest file, so repeat it.
 
 --triggers says what the triggers of the tables do:
   all     they run, as for any write: for new data

@@ -1,5 +1,5 @@
 /** Two patterns in `exports` serve the import paths of 0.1. Each tool resolves them by itself. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
@@ -29,6 +29,12 @@ it('Node imports each path from the bundle', () => {
   const options = { cwd: root, encoding: 'utf8' } as const;
   const output = execFileSync(process.execPath, ['--input-type=module', '-e', program], options);
   expect(output.trim().split('\n')).toEqual(paths);
+});
+
+it.each(['recipes-jobs', 'core', 'recipes/wishes'])('Node has no rxraft/adapters/%s', (name) => {
+  const args = ['--input-type=module', '-e', `import 'rxraft/adapters/${name}';`];
+  const { stderr } = spawnSync(process.execPath, args, { cwd: root, encoding: 'utf8' });
+  expect(stderr).toContain('ERR_MODULE_NOT_FOUND');
 });
 
 it('a bundler for browsers finds the module of each path', async () => {

@@ -66,6 +66,7 @@ async function isNewestSession(request: GenericEndpointContext): Promise<boolean
   return session !== null && !(await hasNote(request));
 }
 
+/** The name of the verification that records that the request's session was replaced. */
 async function noteOf(request: GenericEndpointContext): Promise<string | null> {
   const token = await tokenOf(request);
   return token && `rxraft-replaced:${createHash('sha256').update(token).digest('hex')}`;

@@ -69,7 +69,7 @@ export function identityOf(app: App, user: unknown): unknown {
   return app.userId?.(user) ?? (user as { id?: unknown } | null)?.id ?? user;
 }
 
-/** Throws a TypeError if the user is invalid. */
+/** Runs the schema first, so `z.object` strips other fields. Throws a TypeError if it fails. */
 export function callerOf(app: App, given: unknown, isTrusted: boolean): Caller {
   const invalid = (issue: string): TypeError => new TypeError(`the user is invalid: ${issue}`);
   const { data: user, issues } = plainData(parse(app.user, given, invalid), 'user');

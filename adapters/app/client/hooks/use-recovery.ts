@@ -18,6 +18,7 @@ export function recoverable<Value>(source$: Observable<Value>): Observable<Value
 /**
  * For the fallback of an error boundary. If `error` is a refusal that `useSuspenseQuery` has
  * thrown, it calls `reset` once, when that query has another outcome. It ignores other errors.
+ * `reset` clears the boundary's error, like `resetErrorBoundary` of react-error-boundary.
  *
  *     function Fallback({ error, reset }: { error: Error; reset: () => void }) {
  *       useRecovery(error, reset);
