@@ -2,7 +2,8 @@
  * Measures the commands and live queries of an app, beside the store, etcd and `ws`. The pages
  * connect to the leader, each as another user. A command reads a record, increments a number in it,
  * and writes it with its outcome. One process holds all pages of the broadcast, so its times
- * include parsing their frames.
+ * include parsing their frames. Three processes run `startApp` and `attach`, with raised
+ * `userLimits` and a table without indexes.
  */
 import type { ClusterContender } from '../cluster/contender.js';
 import { smallValues } from '../cluster/load.js';

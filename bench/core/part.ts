@@ -1,6 +1,7 @@
 /**
  * Measures the core without I/O: each case with 3 and 5 nodes, and with empty commands and 128
- * bytes. With `--peers` it also measures the crate noraft.
+ * bytes. With `--peers` it also measures the crate noraft. Our core takes more steps for a
+ * proposal: it acknowledges an entry only after `persisted`, and emits it with `apply`.
  */
 import { fileURLToPath } from 'node:url';
 import type { LineProcess } from '../line-process.js';

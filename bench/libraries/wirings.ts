@@ -45,7 +45,7 @@ export async function direct(
   return started(id, loop(core, adapters), machine);
 }
 
-/** Followers learn of a commit with the next entry or heartbeat. */
+/** Followers learn of a commit with the next entry or heartbeat. hashicorp/raft also delays it. */
 export function unannounced(options: NodeOptions): Promise<CountingNode> {
   return direct(options, { announceCommits: false });
 }

@@ -1,6 +1,9 @@
 /**
  * Measures what it costs to write the file of records anew, and to add an index to it. The figures
  * include the start of the process, and memory is the peak of `RssAnon`.
+ *
+ * A new member does the same work, and also writes the snapshot that it receives. SQLite writes
+ * each page twice, and index entries also pass through the file while the node sorts them.
  */
 import { cpSync } from 'node:fs';
 import { isBuiltin } from 'node:module';

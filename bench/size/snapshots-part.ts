@@ -1,6 +1,7 @@
 /**
  * Compares the latency of writes during snapshots of a small state and of larger ones. A large
  * snapshot takes longer than a round, so each cluster is suspended while another one is measured.
+ * The result depends mostly on the disk: deleting a large file can delay all synced writes.
  */
 import { setTimeout } from 'node:timers/promises';
 import type { RaftContender } from '../cluster/contender.js';

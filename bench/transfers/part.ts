@@ -3,7 +3,7 @@
  * JSON frame, zod checks it, and it is synced before its answer. Only the app stores outcomes, so
  * that a command can be repeated safely. With standbys, Postgres waits until one of two has synced
  * a commit, which is the promise of three nodes. At the end, each balance must match the
- * acknowledged transfers.
+ * acknowledged transfers. The accounts fit into the cache of a node on disk.
  */
 import { isBuiltin } from 'node:module';
 import type { Measured } from '../cluster/load.js';

@@ -123,7 +123,7 @@ describe.each(programs)('a state with %s', (_, program) => {
   });
 });
 
-it('onRequest gets all paths and origins', async () => {
+it('onRequest gets all requests from any origin, also /status and /metrics', async () => {
   const [a = ''] = await freeAddresses(1);
   const node = replica({
     ...inPlace(),
@@ -221,7 +221,7 @@ describe('two nodes', () => {
     return { a, b, carried };
   }
 
-  it('apply a command whose result is refused, unless it has a request id', async () => {
+  it('apply a command with a refused result as `unknown`, but not with a request id', async () => {
     const { a, b, carried } = await pair();
     for (const { id: requestId, dispatch } of [a, b]) {
       await expect(dispatch([0])).rejects.toMatchObject({ outcome: 'unknown' });

@@ -8,7 +8,7 @@ import { current, releasesWithRelay, third } from './versions.js';
 
 afterEach(cleanUp);
 
-it('an old leader runs commands, and refuses edits with the remedy', async () => {
+it('a leader of 0.3 runs commands, and refuses edits of records with the remedy', async () => {
   const rxraft = await operateUnder(third);
   await expect(rxraft('set counts/all 5')).rejects.toThrow('the leader runs an older rxraft');
   await rxraft('transfer b');

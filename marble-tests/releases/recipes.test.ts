@@ -64,7 +64,7 @@ it('both versions apply all commands alike, and never hold a lock together', asy
   }
 });
 
-it('names are removed only after the last node is upgraded, and old observers follow', async () => {
+it('removals need all nodes upgraded; then old observers follow, and old nodes end', async () => {
   const [a = '', b = ''] = await freeAddresses(2);
   const folders = { a: temporaryFolder(), b: temporaryFolder() };
   const start = async (version: Version, id: 'a' | 'b') => {

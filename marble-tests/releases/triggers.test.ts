@@ -9,7 +9,7 @@ import { current, releasesWithFiles, releasesWithTriggers } from './versions.js'
 
 afterEach(cleanUp);
 
-it('waits for an older member, even a stopped one, and reports when one has led', async () => {
+it('a trigger waits for 0.4, even if down, and reports missed changes if 0.4 leads', async () => {
   const [older] = releasesWithFiles as [Version];
   const [a = '', b = '', c = ''] = await freeAddresses(3);
   const peers = `a=${a},b=${b},c=${c}`;
@@ -52,7 +52,7 @@ it('waits for an older member, even a stopped one, and reports when one has led'
   }
 });
 
-it('refuses the brake beside a member of 0.5, and imports under it as that release does', async () => {
+it('under 0.5, hold, cancel --all and --triggers writes fail; a plain import warns', async () => {
   const [older] = releasesWithTriggers as [Version];
   const [a = '', b = '', c = ''] = await freeAddresses(3);
   const folder = temporaryFolder();

@@ -37,6 +37,9 @@ export async function nodeFolders(folder: string): Promise<string[]> {
 }
 
 /**
+ * Keeps the term, the vote, the members and their addresses, the request ids, the snapshot, and
+ * each log entry at its index. Refuses a folder that a running node has open.
+ *
  * Resolves with the subfolder that keeps the original, or with null if the folder has the present
  * format. Rejects with a StoreError.
  */

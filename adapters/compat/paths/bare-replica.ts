@@ -35,6 +35,7 @@ export interface BareReplicaOptions<State, Command, Result> extends Omit<
   readonly patienceMs?: number;
   readonly limits?: Limits;
   readonly codecs?: Codecs<State, Command, Result>;
+  /** Carries only the requests of the first release, so these nodes do not compare their states. */
   readonly connect?: (leader: NodeId) => Promise<FirstConnection<Result>>;
 }
 

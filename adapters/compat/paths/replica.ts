@@ -40,6 +40,8 @@ export interface ReplicaOptions<State, Command, Result> extends current.ReplicaO
  * `codecs.states` saves any state, also instances of your own classes. Nodes do not compare such a
  * state, and it has no memory budget.
  *
+ * Without `certs`, `onRequest` gets all requests from any origin, also `/status` and `/metrics`.
+ *
  * @deprecated Use `replica` of `rxraft/replica`.
  */
 export function replica<State, Command, Result>(
