@@ -18,7 +18,10 @@ import {
 } from '../store/index.js';
 
 export class StoreAdmission {
-  /** What the writes may add that this node has logged, and not yet applied. */
+  /**
+   * What the writes may add that this node has logged, and not yet applied. Each put counts as a
+   * new key, so a burst can be refused shortly before the limit.
+   */
   private pendingBytes = 0;
 
   constructor(private readonly store: Store) {}

@@ -108,7 +108,9 @@ export interface KeyValueClient<Key, Value> {
   /**
    * Emits each change exactly once, also when nodes are lost. Each subscription has its own
    * connection. Completes when the client is closed. Errors with NotApplied for an invalid key or a
-   * missing right, and with DecodeError for bytes that the codec can't read.
+   * missing right, and with DecodeError for bytes that the codec can't read. If all nodes refuse
+   * its certificate or token, a new watch errors, but one that has worked emits `lost` and tries
+   * again.
    *
    *     watch$           --w-c---c-l---w--c-    w watching, c changes, l lost
    */
@@ -161,10 +163,15 @@ export interface KeyValueStore<Key, Value> extends KeyValueClient<Key, Value> {
   /**
    * Deletes any number of keys, in steps of 1,000, and resolves with that number. If a later step
    * fails, it rejects with an OutcomeUnknown. Within a transaction, a range is deleted atomically.
+   * A bound that is `undefined` is refused, because an unset variable must not widen the range.
    */
   readonly deleteRange: (range: RangeToDelete<Key>) => Promise<number>;
   readonly deleteRange$: (range: RangeToDelete<Key>) => Observable<number>;
-  /** Runs all operations if all checks hold, and none otherwise. Watchers get one event. */
+  /**
+   * Runs all operations if all checks hold, and none otherwise. Watchers get one event. A refused
+   * transaction changes nothing. If it only reads, a `list` that reaches the limit on reads after
+   * its first key ends with a cursor.
+   */
   readonly transaction: <const Steps extends readonly TransactionOperation<Key, Value>[]>(
     request: TransactionRequest<Key, Value, Steps>,
   ) => Promise<TransactionResult<Key, Value, Steps>>;

@@ -8,6 +8,7 @@ import { NotApplied } from '../errors.js';
 
 /** For all pending commands together. One command may copy more. */
 const maxCopiedNames = 10_000;
+/** A command that waits longer for its turn fails with NotApplied. */
 const maxWaitMs = 10_000;
 
 export class CopyQueue {

@@ -10,7 +10,8 @@ export const maxAboutBytes = 1024;
 
 /**
  * A newcomer gets the log if the leader still has it, so a room keeps little of it. Each join also
- * sends the state to all pages: 2 MB can fill a link of 2 Mbit/s until commands time out.
+ * sends the state to all pages: 2 MB can fill a link of 2 Mbit/s until commands time out. Above 64
+ * MiB, the channel refuses the snapshot, so newcomers can't join.
  */
 export const logBytes = 256 << 10;
 

@@ -169,8 +169,9 @@ export interface Room<State, Command, Result, About = undefined> extends Pick<
    * Gives up this member's history, and joins the rival room as a newcomer with a new `id`. The
    * streams go on with that room, and the promise resolves when the phase is `ready`. The store is
    * emptied only after the rival's leader has added the newcomer. If that does not happen within
-   * `timeoutMs`, it rejects with NotApplied, and the member stays. If the join then takes
-   * longer than that, it rejects with OutcomeUnknown, and the join goes on.
+   * `timeoutMs`, it rejects with NotApplied, and the member stays. If the join then takes longer
+   * than that, it rejects with OutcomeUnknown, and the join goes on. Commands that still wait when
+   * the store is emptied are rejected.
    *
    *     if (status.hasRival && confirm('Give up your game, and join theirs?')) await game.rejoin();
    */

@@ -99,7 +99,7 @@ it.each<[keyof Node, string[], unknown[]]>([
   ['count$', ['consistency'], [{}, { consistency: 'stale' }]],
   ['delete$', ['consistency'], ['k', { consistency: 'linearizable' }]],
   ['lease$', ['name'], [{ ttlMs: 5000, name: 'ann' }]],
-])('%s works, and warns once of %j', async (method, names, input) => {
+])('%s ignores the harmless options %j, and warns once', async (method, names, input) => {
   const warn = vi.spyOn(console, 'warn').mockReturnValue();
   onTestFinished(() => warn.mockRestore());
   const result$ = (alone()[method] as (...input: unknown[]) => Observable<unknown>)(...input);
@@ -167,7 +167,7 @@ describe('at a limit', () => {
     expect([checksumOf(store), store.application.bytes]).toEqual(before);
   });
 
-  it('a page ends, and a range is deleted in steps', async () => {
+  it('a page ends at 10,000 keys or 2 MiB, and deleteRange takes a longer range', async () => {
     const store = alone();
     const operations = times(1024, { put: 'a', value: '' });
     expect((await settle(store.transaction({ operations }))).outcome).toBe('done');
@@ -187,7 +187,7 @@ describe('at a limit', () => {
   it.each([
     [2500, 1],
     [80, 60_000],
-  ])('%i keys of %i bytes expire in several entries', async (count, length) => {
+  ])('%i keys of %i bytes expire in batches of at most 1,000 keys', async (count, length) => {
     const store = alone();
     await pass(1000);
     fill(store, count, 0, text(length), Date.now() + 500);

@@ -243,7 +243,7 @@ describe('a member that has left', () => {
   });
 
   it(
-    'keeps its data if it was the last one',
+    'keeps its data if it was the last to leave',
     story(({ member, shows }) => {
       const a = member('a', 'C1-2L-------^-----r');
       member('b', '          ^-L--^----A--------');

@@ -1,6 +1,7 @@
 /**
  * Applies a copy of a log twice: with the versions of the reducer that were active, and with the
- * newest one. So a new reducer can be compared with the old one before it is deployed.
+ * newest one. So a new reducer can be compared with the old one before it is deployed. It holds
+ * the whole log in memory.
  */
 import { ConfigError } from '../../../lib/config.js';
 import type { PositionedEntry } from '../../../lib/entries.js';

@@ -31,9 +31,11 @@ export interface VersionedReducer<State, Command, Result> {
   readonly initialState: State;
   /**
    * The number of this reducer, from 1 on. Raise it by 1 whenever the reducer does something else
-   * with a command or a state, and keep the one before it in `previous`. The leader activates
-   * the new version on all nodes, at one place in the log, when all members can run it. A new log
-   * begins with it if all members report it before the first command. Default 1.
+   * with a command or a state, and keep the one before it in `previous`. The leader activates the
+   * new version on all nodes, at one place in the log, when all members can run it. A new log
+   * begins with it if all members report it before the first command. If a member does not answer
+   * within 2 seconds, the log begins with the oldest version in `previous`, because that member may
+   * have no other. Default 1.
    */
   readonly version?: number;
   /**

@@ -20,7 +20,9 @@ const rowBytes = 8;
 /** A write to the log may wait for a sync, so a throttled snapshot syncs in smaller steps. */
 const bytesPerSync = { throttled: 256 << 10, fullSpeed: 1 << 20 };
 
-/** A pause is this many times as long as the step before it. */
+/**
+ * A pause is this many times as long as the step before it. Pauses keep the latency of writes low.
+ */
 const pauseFactor = 3;
 
 /**
@@ -37,7 +39,10 @@ const maxPauseMs = 100;
 /** A snapshot is throttled only if the log has grown within this time. */
 const idleLogMs = 200;
 
-/** During a snapshot, the log may grow by `bytes` plus a `fraction` of the snapshot's size. */
+/**
+ * During a snapshot, the log may grow by `bytes` plus a `fraction` of the snapshot's size. If it
+ * grows faster, writes to the log wait.
+ */
 const logGrowth = { bytes: 64 << 20, fraction: 1 / 6 };
 
 interface Finished {

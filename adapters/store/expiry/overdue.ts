@@ -19,7 +19,10 @@ import { fetchingSteps, keysPerStep } from '../transactions/execution.js';
 import type { Operation, Transaction } from '../transactions/transaction.js';
 import { isReadOnly, limits } from '../transactions/transaction.js';
 
-/** A request that exceeds one of these waits for the regular expiry instead. */
+/**
+ * A request that exceeds one of these waits for the regular expiry instead. That happens after
+ * downtime, when many keys are overdue.
+ */
 const maxRemovals = 16;
 const maxScannedKeys = limits.keys + 1;
 
