@@ -33,8 +33,9 @@ export interface LocalApp<A extends App> extends NodeHandle, Api<A, false> {
    * result needs no closing. Throws a TypeError if the user or the options are invalid.
    *
    * An input keeps its dates, bytes, bigints and NaN. An instance of a class, such as a DTO,
-   * becomes a plain object with its public fields and getters. A `Map`, a `Set` or a cycle fails
-   * with `rxraft/invalid`.
+   * becomes a plain object with its public fields and getters, so a strict schema must list the
+   * getters, too. An object with `toJSON`, such as a `URL`, becomes the result of that method. A
+   * `Map`, a `Set` or a cycle fails with `rxraft/invalid`.
    *
    *     await node.as(user, { signal, requestId: request.get('Idempotency-Key') }).command.pay(7);
    */

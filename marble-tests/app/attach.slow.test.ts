@@ -101,7 +101,7 @@ describe('a page', () => {
     }
   });
 
-  it('outlasts a failure of authenticate, and is refused after its logout', async () => {
+  it('retries if authenticate throws to onError, and is refused after its logout', async () => {
     const onError = vi.fn();
     const check = vi.fn().mockRejectedValueOnce(new Error('down')).mockResolvedValueOnce(ann);
     const { url, node } = await serve({ onError }, { authenticate: check });

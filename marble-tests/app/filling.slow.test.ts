@@ -85,7 +85,7 @@ async function filling(ids = ['a', 'b', 'c']) {
 beforeEach(() => void vi.spyOn(console, 'warn').mockReturnValue());
 afterEach(() => void vi.restoreAllMocks());
 
-it('serves the table and its other indexes, and reports the progress', async () => {
+it('serves the table and its other indexes, is not ready, and reports the progress', async () => {
   const { cluster, node, complete } = await filling();
   await cluster.settle(node.command.set(['0', { team: 1, mail: 'm0', pin: 500 }]));
   expect(await cluster.select((db) => db.rows.byPin(500).keys())).toEqual(['0']);
@@ -120,7 +120,7 @@ it('holds a command, although it catches the error', async () => {
   expect(await cluster.select((db) => db.counts.values())).toEqual([50]);
 });
 
-it('refuses the duplicate of a record that the index had not reached', async () => {
+it('holds a write until a new unique index is filled, and then refuses a duplicate', async () => {
   const { node, held } = await filling();
   const setting = node.command.set(['new', { team: 0, mail: 'm99', pin: 500 }]);
   await expect(held(setting)).rejects.toMatchObject({ code: 'duplicate' });

@@ -79,7 +79,7 @@ it('keeps the getters of an instance, and the types that JSON lacks', async () =
   expect(await stored()).toEqual({ content: [{ id: 'a' }, Uint8Array.of(7), ...values] });
 });
 
-it('refuses content that it would lose, with its path', async () => {
+it('refuses a Map, a Set, an invalid date, a cycle or an instance with only methods', async () => {
   const { cluster, server } = started();
   const circle = new Box(null);
   circle.content = [circle, circle];

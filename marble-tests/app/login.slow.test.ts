@@ -74,7 +74,7 @@ describe('a session', () => {
     expect((await found)?.user.name).toBe('Ann');
   });
 
-  it('outlasts a time without a leader, in which no route reports a logout', async () => {
+  it('outlasts a time without a leader, in which routes answer 500, not a logout', async () => {
     const failed$ = new Subject<string>();
     const { cluster, a, c } = await startLogins(
       { session: {} },

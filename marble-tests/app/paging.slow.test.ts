@@ -77,7 +77,7 @@ it('ends early, and without a gap, when thousands have come while it was away', 
 });
 
 it.each([false, true])(
-  'grows by about 1,000 records without more(); reversed: %s',
+  'grows by about 1,000 records without more(), and then ends with hasMore; reversed: %s',
   async (isReversed) => {
     const { put, states, more } = await listed(0, 20, isReversed);
     for (const part of upTo(12)) await put(ranks(200, 200 * part));

@@ -233,7 +233,7 @@ describe('the items of a list with unknown fields', () => {
   });
 });
 
-it('removes unknown fields by a migration', async () => {
+it('a migration removes the stored fields that the schema no longer has', async () => {
   const Small = z.object({ n: z.number() });
   const cluster = await having({ k: stored });
   const migrations = { slim: (old: object) => old };

@@ -87,7 +87,7 @@ it('gives a task its whole timeout', async () => {
   expect(cluster.reported).toEqual([]);
 });
 
-it('holds back only the queries of the user whose guard has looped', async () => {
+it('holds back only the queries of the user whose guard has looped, but no command', async () => {
   const { cluster, runs, ann } = await started();
   const bob = cluster.connect('bob');
   const values = [bob.query.title(), bob.query.own(), bob.query.count()].map(seen);

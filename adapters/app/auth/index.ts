@@ -40,7 +40,10 @@ export interface Login<Options extends BetterAuthOptions> {
   readonly addTo: <A extends App>(app: A) => A;
   /** For the option `database` of `betterAuth`. */
   readonly database: (node: LoginNode) => (options: BetterAuthOptions) => DBAdapter;
-  /** For `attach`. A connection follows its login, also if your own function calls this one. */
+  /**
+   * For `attach`. A connection follows its login, also if your own function calls this one. When it
+   * runs again for an open page, Better Auth stores nothing, but your hooks' other effects repeat.
+   */
   readonly authenticate: <User>(
     auth: SessionSource<User>,
   ) => (request: IncomingMessage) => Promise<User | null>;

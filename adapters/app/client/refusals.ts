@@ -14,6 +14,8 @@ const known = new WeakMap<object, unknown>();
  *     query           #
  *     withRefusals    R---a--b--R---b
  *
+ * The refused subscription, and the records that it has read, count towards the user's limits.
+ *
  * @example
  * ```ts
  * import type { Observable } from 'rxjs';

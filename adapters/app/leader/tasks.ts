@@ -221,7 +221,10 @@ export class Tasks {
     );
   }
 
-  /** A task can compute after any `await`, so its announcement lasts for the whole attempt. */
+  /**
+   * A task can compute after any `await`, so its announcement lasts for the whole attempt. A task
+   * that blocks for longer than `maxRunMs` plus 2 seconds still causes an election in each attempt.
+   */
   private announced(attempt$: Observable<never>): Observable<unknown> {
     return this.pipeline.announcements.announce$('long').pipe(
       untilLogged(this.node.scheduler),

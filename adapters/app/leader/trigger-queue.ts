@@ -6,6 +6,9 @@
  *     shape(A→B) patches orders/7 to C           queue: feed(A→B), shape(B→C), feed(B→C)
  *     the queue is empty, and `set` returns
  *
+ * A trigger therefore can't catch the error of a trigger that it has fired. A command's time and
+ * reads include those of its triggers, also in the statistics.
+ *
  * data/triggers.ts says which triggers have begun, and trigger-pass.ts shows them the stored
  * records.
  */

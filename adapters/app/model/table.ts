@@ -36,6 +36,8 @@ type WithDefaults<Row, Fields> = Row & {
  *
  * If you add a unique index to a table that already has duplicates, those records stay, and
  * `rxraft status` counts them. A migration of that table fails if its results still collide.
+ * While a node fills a new unique index, the writes that give it a new value wait, and so do the
+ * migrations of its table.
  */
 export type IndexDefinition<Field = string> =
   readonly Field[] | { readonly unique: readonly Field[] };

@@ -96,7 +96,7 @@ it('has a limited reserve for deletes in a full store', async () => {
   expect(await shop.codeOf(shop.admin.delete('orders', '1001'))).toBe('rxraft/full');
 });
 
-it('sees the presence of a dead node expire, and can hold back a single record', async () => {
+it('retries the expiry of a presence whose trigger throws, and expires the others', async () => {
   let isPicky = true;
   const here = presence('orders', z.number(), (_, cents) => ({ cents }));
   const picky = trigger('orders', (_, { before }) => {

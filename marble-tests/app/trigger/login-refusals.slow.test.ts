@@ -22,7 +22,7 @@ async function start(model: string, options: BetterAuthOptions = {}) {
 const refused = (code = 'closed') => ({ code, message: 'Ask us first', data: { desk: 7 } });
 
 it.each(['not-invited', 'duplicate', 'missing', 'conflict'])(
-  'answers a sign-up with the code %s after one run, and sets no cookie',
+  'answers a refused sign-up with 400 and the code %s, without a retry or a cookie',
   async (code) => {
     const { b, rule, refuse } = await start('user');
     refuse(code);
@@ -83,7 +83,7 @@ it('gives auth.api, scripts and the helpers for tests the Refused', async () => 
   }
 });
 
-it('commits a transaction that reads what a trigger changes, and keeps both writes', async () => {
+it('runs triggers at the commit, so their writes cause no conflict and are kept', async () => {
   const picture = trigger('auth.user', ({ db }, { key, before, after }) => {
     if (after && !before) tableOf(db, 'user').set(key, { ...after, id: key, image: 'new.png' });
   });

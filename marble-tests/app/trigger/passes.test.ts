@@ -58,7 +58,7 @@ it('shows each record once to triggers that write their own table', async () => 
   expect(await shop.select((db) => db.totals.get('count'))).toBe(900);
 });
 
-it('stays at a record that fails, while the table serves, until it is corrected', async () => {
+it('stays at a failing record until its correction, names its key, and serves', async () => {
   const picky = trigger(
     'orders',
     (context, change) => {
