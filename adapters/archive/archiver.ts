@@ -17,6 +17,7 @@ import type { ArchiveSettings } from './options.js';
 import { ArchiveWriter } from './writer.js';
 
 const copyEveryMs = 1000;
+/** A node notices an emptied folder, or the end of its alarm, within about this time. */
 const maintainEveryMs = 10_000;
 /** After a failure. A base that does not fit would otherwise fill the disk again and again. */
 const maintainAgainMs = 600_000;

@@ -4,7 +4,10 @@ import { RangeCursor } from './ranges.js';
 import type { Entry, KeptLog, Source } from './source.js';
 import { ArchiveError } from './source.js';
 
-/** Compares the last file of each node with the others. Rejects with an ArchiveError. */
+/**
+ * Compares the last file of each node with the others. It finds a copy only if both have an entry
+ * at the same index. Rejects with an ArchiveError.
+ */
 export async function requireOneLog({ path, logs }: Source): Promise<void> {
   for (const log of logs.length > 1 ? logs : []) {
     const index = log.lastEntry;

@@ -78,7 +78,10 @@ async function readFolder(folder: string, warn: Warn, takesAll: boolean): Promis
   return { kind: 'folder', path: folder, logs: [log] };
 }
 
-/** The stored index lags after a crash. The only voter commits an entry by storing it. */
+/**
+ * After a crash, the stored index may lack the last 100 ms. The only voter commits an entry by
+ * storing it.
+ */
 function lastCommitted(
   { log, snapshot, last }: LogContent<number>,
   stored: LogIndex,

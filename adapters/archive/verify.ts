@@ -1,4 +1,7 @@
-/** Checks every file of a source, and that its entries lead from each base to the next. */
+/**
+ * Checks every file of a source, and that its entries lead from each base to the next. It checks
+ * each node alone, so it can find faults that a reader avoids.
+ */
 import { noop } from 'rxjs';
 import type { LogIndex } from '../../lib/position.js';
 import { Pace } from '../replica/index.js';

@@ -102,7 +102,10 @@ export class ArchiveWriter {
     await prune(listing, settings.keepMs, this.baseAges(), this.signal);
   }
 
-  /** Adds a base if one is due. It runs beside `copy`. */
+  /**
+   * Adds a base once a day, or once per `keepDays` if that is shorter, but only after a write. It
+   * runs beside `copy`.
+   */
   async renewBase(): Promise<void> {
     const { folder, log, settings } = this;
     if (folder === null) return;

@@ -114,7 +114,10 @@ export interface Service {
   readonly duties: readonly Duty[];
 }
 
-/** Whether a node should lead before or after the others, whatever their priorities. */
+/**
+ * Whether a node should lead before or after the others, whatever their priorities. A node that
+ * loads its data or fills an index is last, so it hands the leadership back after a transfer.
+ */
 export type Rank = 'first' | 'usual' | 'last';
 
 /** Logs each command as it is. */

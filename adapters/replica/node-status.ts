@@ -98,7 +98,7 @@ const nodeStatus = v.object({
   triggers: v.optional(v.array(triggerStatus)),
   /** Only on the node of an app: whether its timers, tasks and crons wait for `rxraft resume`. */
   isHeld: v.optional(v.boolean()),
-  /** Only on the node of an app: the first 100 names. */
+  /** Only on the node of an app: the first 100 names. Each reader of the status sees them. */
   work: v.optional(v.array(pendingWork)),
   /** Only on a node that writes an archive. */
   archive: v.optional(archiveStatus),

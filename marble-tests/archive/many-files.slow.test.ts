@@ -194,7 +194,7 @@ describe('files that are gone', () => {
     ['a lost node that ends early', '..........--B----', 'b--B--'],
     ['a lost node without a base', '.......B-----B---', '...---'],
     ['a lost node with only empty groups', '.......B-----B---', '......'],
-  ])('are a note: %s', async (_, a, c) => {
+  ])('are only a note if their age can explain that: %s', async (_, a, c) => {
     const folder = await drawn({ 'h/a': a, ...(c && { 'h/c': c }) });
     expect(await verdictsOn(folder)).toEqual({ verify: false, history: false });
     const notes = (await verifySource(folder, {})).at(-1)?.notes;

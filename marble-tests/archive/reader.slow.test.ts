@@ -122,7 +122,7 @@ describe('an archive', () => {
     await expect(read(archive, moment)).rejects.toThrow(reason);
   });
 
-  it('takes the first of two equal times, and warns', async () => {
+  it('takes the first occurrence of a time if the clock went back, and warns', async () => {
     const warn = vi.fn();
     expect(await read(archive, at(53), warn)).toBe('50');
     expect(warn.mock.calls).toEqual([[expect.stringContaining('went back')]]);
@@ -223,7 +223,7 @@ describe('an archive', () => {
     expect(warn.mock.calls).toEqual([[expect.stringContaining("its node's clock")]]);
   });
 
-  it('is private', () => {
+  it('lets only the user of its node read its files and folders', () => {
     const paths = filesIn(archive).flatMap((path) => [path, dirname(path), archive]);
     expect(new Set(paths.map((path) => fs.statSync(path).mode & 0o77))).toEqual(new Set([0]));
   });

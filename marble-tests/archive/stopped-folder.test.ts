@@ -69,13 +69,16 @@ it.each([
   ['a . ab .', 11, [11]],
   ['ab . a .', 11, [11]],
   ['ab . a .', 12, [11, 12, 13]],
-])('of the log "%s" of a, with the commit index %i, reads %j', async (log, stored, expected) => {
-  await write(log, stored);
-  const { indexes, warnings } = await read();
-  expect(indexes).toEqual(expected);
-  const leftOut: unknown = expect.stringContaining(`entries ${11 + expected.length} to 13`);
-  expect(warnings).toEqual(expected.length === 3 ? [] : [leftOut]);
-});
+])(
+  'reads only committed entries, or all of a sole voter, and warns of the rest: "%s", %i, %j',
+  async (log, stored, expected) => {
+    await write(log, stored);
+    const { indexes, warnings } = await read();
+    expect(indexes).toEqual(expected);
+    const leftOut: unknown = expect.stringContaining(`entries ${11 + expected.length} to 13`);
+    expect(warnings).toEqual(expected.length === 3 ? [] : [leftOut]);
+  },
+);
 
 it('gives a restore the entries that the leader may have acknowledged', async () => {
   await write('abc . . .', 11);

@@ -96,11 +96,14 @@ it.each([
     '{"key":"a","value":"","expiresAt":1e12}',
     'Imported 0 keys, and skipped 1 key that had expired.\n',
   ],
-])('succeeds for the file %j, and prints %j', async (text, printed) => {
-  const file = join(newFolder(), 'keys.jsonl');
-  writeFileSync(file, text);
-  const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
-  onTestFinished(() => write.mockRestore());
-  await runImport(new Import({ transaction: vi.fn() }), file);
-  expect(write.mock.calls.map(([line]) => line).join('')).toBe(printed);
-});
+])(
+  'succeeds also without rows, or with expired keys: for the file %j, it prints %j',
+  async (text, printed) => {
+    const file = join(newFolder(), 'keys.jsonl');
+    writeFileSync(file, text);
+    const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+    onTestFinished(() => write.mockRestore());
+    await runImport(new Import({ transaction: vi.fn() }), file);
+    expect(write.mock.calls.map(([line]) => line).join('')).toBe(printed);
+  },
+);

@@ -30,15 +30,18 @@ const holes = [
   ['fault', 'missing or damaged files'],
 ];
 
-it.each(holes)('history goes on after a %s, and ends with "%s"', async (kind, end) => {
-  vi.spyOn(archive, 'readVersions').mockImplementation(async (_from, _key, _options, report) => {
-    await report({ type: 'gap', text: '3 to 5', isFault: kind === 'fault' });
-    await report({ type: 'version', point, value: null, isApp: false, isFromBase: true });
-    return point;
-  });
-  expect(await run('history', 'color', '--from', '.')).toContain(end);
-  expect(printed).toContain('3 to 5\nearlier\t9\tdeleted\n');
-});
+it.each(holes)(
+  'the history of one key warns of a %s and goes on, and ends with "%s"',
+  async (kind, end) => {
+    vi.spyOn(archive, 'readVersions').mockImplementation(async (_from, _key, _options, report) => {
+      await report({ type: 'gap', text: '3 to 5', isFault: kind === 'fault' });
+      await report({ type: 'version', point, value: null, isApp: false, isFromBase: true });
+      return point;
+    });
+    expect(await run('history', 'color', '--from', '.')).toContain(end);
+    expect(printed).toContain('3 to 5\nearlier\t9\tdeleted\n');
+  },
+);
 
 it.each(holes)('verify prints a %s, and ends with "%s"', async (kind, end) => {
   const covered = [{ from: point, to: point }];

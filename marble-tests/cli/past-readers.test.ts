@@ -75,17 +75,20 @@ it("takes a login's tables as secret if the data has no list of secret tables", 
 it.each([
   [{ revision: 9 }, ['200', '300']],
   [{ time: 250 }, ['300']],
-])('at %j, with the last write at 150, has the keys that expire at %j', async (at, expected) => {
-  for (const expiry of [100, 200, 300]) put(String(expiry), 1, expiry);
-  const past = {
-    store,
-    position: { term: 1, index: 1 },
-    point: { revision: 9, time: 150 },
-  } as Past;
-  vi.spyOn(flags, 'withPastOf').mockImplementation((_from, _at, use) => use(past, signal));
-  const { entries } = await withReader(
-    { nodes: [], timeout: 1, from: 'archive', at },
-    { app: () => expect.unreachable(), store: (keys) => keys.list() },
-  );
-  expect(entries.map(({ key }) => key)).toEqual(expected);
-});
+])(
+  'leaves out the keys that had expired: at %j, with the last write at 150, it has %j',
+  async (at, expected) => {
+    for (const expiry of [100, 200, 300]) put(String(expiry), 1, expiry);
+    const past = {
+      store,
+      position: { term: 1, index: 1 },
+      point: { revision: 9, time: 150 },
+    } as Past;
+    vi.spyOn(flags, 'withPastOf').mockImplementation((_from, _at, use) => use(past, signal));
+    const { entries } = await withReader(
+      { nodes: [], timeout: 1, from: 'archive', at },
+      { app: () => expect.unreachable(), store: (keys) => keys.list() },
+    );
+    expect(entries.map(({ key }) => key)).toEqual(expected);
+  },
+);

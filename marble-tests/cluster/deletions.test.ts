@@ -197,7 +197,7 @@ describe('an app', () => {
         'export --raw --sqlite raw.db',
         'export --sqlite past.db --from gym --tables members,tokens',
       ),
-    ])('rxraft %s names the secret table', async (line) => {
+    ])('rxraft %s succeeds, and warns that its output has a secret table', async (line) => {
       const { code, stderr } = await rxraft(line);
       expect([code, stderr]).toEqual([0, expect.stringContaining('has secret tables: tokens.\n')]);
     });

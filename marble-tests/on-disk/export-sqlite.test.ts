@@ -90,7 +90,7 @@ describe('a row', () => {
     ]);
   });
 
-  it('keeps fields with odd names, and reports each changed name', async () => {
+  it('numbers a taken name, ignoring case, as key_2 and Name_2, and reports it', async () => {
     const kept = { name: 1, ä: 2, Ä: 3, 'a"; drop table t; --': 4, oid: 5, rowid: 6 };
     const notes = await write({ t: [{ ...kept, Name: 7, key: 8, '': 9, 'a\0': 10 }] });
     expect(select('select * from t')).toEqual([
@@ -100,7 +100,7 @@ describe('a row', () => {
     expect(notes[0]).toBe('In "t", the field "Name" is in the column "Name_2".');
   });
 
-  it('keeps the fields that get no column as JSON', async () => {
+  it('has fields after the 500th, or with long names, as JSON in other_fields', async () => {
     const names = ['x'.repeat(201), ...Array.from({ length: 2100 }, (_, at) => `f${at}`)];
     const record = Object.fromEntries(names.map((name, at) => [name, at]));
     expect(await write({ t: [record] })).toEqual([expect.stringContaining('"other_fields"')]);

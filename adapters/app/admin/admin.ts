@@ -111,7 +111,10 @@ export class Admin {
     });
   }
 
-  /** All such records, at one revision. It needs the right to all of them. */
+  /**
+   * All such records, at one revision. It needs the right to all of them, also to the secret ones,
+   * because the file would otherwise be incomplete.
+   */
   async *export(...prefixes: readonly string[]): AsyncGenerator<ExportedRows> {
     for (const prefix of prefixes) this.require('read', prefix, this.label('export', prefix));
     const ranges = await this.read({}, () =>
@@ -225,7 +228,10 @@ export class Admin {
     }
   }
 
-  /** Runs a command, or a query once. Their code can use any table, so it needs all keys. */
+  /**
+   * Runs a command, or a query once. Their code can use any table, so it needs all keys. Below
+   * `admin`, a query is refused if it or a guard reads a secret table.
+   */
   async run({ name, input, user }: Run, lane?: Lane): Promise<unknown> {
     const { app } = this.sessions.runtime;
     const { kind, isPublic, input: schema } = procedureOf(app, name) ?? {};

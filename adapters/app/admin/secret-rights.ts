@@ -25,7 +25,10 @@ export function refuseSecrets(secrets: Secrets, who: Identity, range: Range): st
   return `${who.name} has the role ${who.role}, and ${rule}${advice}`;
 }
 
-/** A secret key may itself be a token, so a digest replaces what follows its table. */
+/**
+ * A secret key may itself be a token, so a digest replaces what follows its table. A reader of the
+ * log can still find a short key by trying all candidates.
+ */
 export function auditedKey(secrets: Secrets, key: Key): Key {
   const start = key.slice(0, key.indexOf('/') + 1 || key.length);
   if (start === key || secrets.prefixIn(onlyKey(key)) === undefined) return key;

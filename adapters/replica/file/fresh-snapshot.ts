@@ -1,6 +1,7 @@
 /**
  * Gives a fresh snapshot to a member that has to load all data, if a long log follows the last one.
- * A file takes the sorted records of a snapshot far faster than random writes.
+ * A file takes the sorted records of a snapshot far faster than random writes. The leader reads
+ * all its records for that snapshot, which takes minutes per gigabyte on an uncached cloud disk.
  *
  *     action$      -i-h-e-h---I-      i, I: install the old, the new snapshot; e: entries
  *     take          -------|          h: a heartbeat, whose answer still counts for the quorum

@@ -7,7 +7,10 @@ import type { LogSize } from '../../state-machine/options.js';
  */
 export const maxLog: LogSize = { entries: 500_000, bytes: 2 * 2 ** 30 };
 
-/** What stays of the log that a snapshot covers, so that an absent member keeps its file. */
+/**
+ * What stays of the log that a snapshot covers, so that an absent member keeps its file. A restart
+ * of the leader drops these entries.
+ */
 export function trailingLog(snapshotBytes: number): LogSize {
   return {
     entries: Math.floor(Math.min(snapshotBytes / 1024, maxLog.entries / 2)),

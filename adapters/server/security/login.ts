@@ -1,4 +1,7 @@
-/** Links with which browsers log in, and the cookies that they get for them. */
+/**
+ * Links with which browsers log in, and the cookies that they get for them. A restart of the node
+ * ends its sessions.
+ */
 import { createHash, randomBytes } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { Identity } from '../../rpc/identity.js';

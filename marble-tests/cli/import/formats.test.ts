@@ -73,13 +73,16 @@ it.each<[field: string, csv: string, json: string, value: unknown, flags?: strin
   ['nick', '""', 'null', none, '--null ""'],
   ['role', '""', 'null', none, '--null ""'],
   ['text', '""', '""', '', '--null ""'],
-])('%s: reads the cell %j like %s', async (field, csv, json, value, flags = '') => {
-  const row = `{"id":7,"${field}":${json}}`;
-  for (const file of [`id,${field}\n7,${csv}`, `id, ${field}\n7, ${csv}`, row, `[${row}]`]) {
-    const { records } = await readRows(file, flags, schema);
-    expect(records, file).toStrictEqual({ 7: value === none ? {} : { [field]: value } });
-  }
-});
+])(
+  'has one rule for types and missing values in CSV and JSON: %s reads the cell %j like %s',
+  async (field, csv, json, value, flags = '') => {
+    const row = `{"id":7,"${field}":${json}}`;
+    for (const file of [`id,${field}\n7,${csv}`, `id, ${field}\n7, ${csv}`, row, `[${row}]`]) {
+      const { records } = await readRows(file, flags, schema);
+      expect(records, file).toStrictEqual({ 7: value === none ? {} : { [field]: value } });
+    }
+  },
+);
 
 it('gives an empty cell beside --null only to a schema that keeps undeclared fields', async () => {
   const records = [];
@@ -109,10 +112,13 @@ it.each<[string, z.ZodType | null, string, string?]>([
   ['{"id":9007199254740993}', null, '9007199254740993'],
   ['{"id":0.33333333333333333333}', null, '0.33333333333333333333'],
   ['n, id\n1, a b', null, 'a b'],
-])('makes the key of %j (%#)', async (file, id, key, flags = '') => {
-  const { records } = await readRows(file, flags, id === null ? schema : withId(id));
-  expect(Object.keys(records)).toEqual([key]);
-});
+])(
+  'makes the shortest text of a number the key, and keeps a text or an untyped cell: %j (%#)',
+  async (file, id, key, flags = '') => {
+    const { records } = await readRows(file, flags, id === null ? schema : withId(id));
+    expect(Object.keys(records)).toEqual([key]);
+  },
+);
 
 it.each<[string, string, string?]>([
   ['id\n8\n8.0', '"8" is also a key in line 2', '--types id=number'],

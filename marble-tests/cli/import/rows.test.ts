@@ -75,11 +75,14 @@ it.each<[string, object, string?]>([
   [`{"id":{"$oid":"7"},"any":{"$date":"${iso}"},"n":{"$numberInt":"1"}}`, { any: at, n: 1 }],
   [`[{"id":{"$numberLong":"7"},"at":{"$date":{"$numberLong":"${+at}"}}}]`, { at }],
   ['{"id":7,"any":{"$binary":{"base64":"/w==","subType":"00"}}}', { any: Uint8Array.of(255) }],
-])('reads %j', async (file, record, flags) => {
-  for (const schema of [Row, ValibotRow]) {
-    expect((await read(file, flags, schema)).records).toStrictEqual({ 7: record });
-  }
-});
+])(
+  'recognizes CSV, its delimiter, JSON and the tags of MongoDB by the content: %j',
+  async (file, record, flags) => {
+    for (const schema of [Row, ValibotRow]) {
+      expect((await read(file, flags, schema)).records).toStrictEqual({ 7: record });
+    }
+  },
+);
 
 it.each([
   ['UTF-16', Buffer.from('\ufeffid\ttext\r\n7\té€', 'utf16le'), ''],
@@ -114,13 +117,16 @@ it.each([
   ['note', '5" disk', 'quote'],
   ['note', '"open', 'quote'],
   ['', 'x', 'column 3 has no name'],
-])('stops at a cell of %j with %s', async (name, cell, remedy) => {
-  const file = `id;text;${name}\r\n1;"a\r\nb";\r\n\r\n2;;${cell}\r\n3;;\r\n`;
-  const { records, said } = await read(Buffer.from(file, 'latin1'));
-  expect(Object.keys(records)).toEqual(['1']);
-  expect(said).toMatch(/^line 5: /);
-  expect(said).toContain(remedy);
-});
+])(
+  'stops at an ambiguous or lossy cell, and names its line and the remedy: %j with %s',
+  async (name, cell, remedy) => {
+    const file = `id;text;${name}\r\n1;"a\r\nb";\r\n\r\n2;;${cell}\r\n3;;\r\n`;
+    const { records, said } = await read(Buffer.from(file, 'latin1'));
+    expect(Object.keys(records)).toEqual(['1']);
+    expect(said).toMatch(/^line 5: /);
+    expect(said).toContain(remedy);
+  },
+);
 
 it.each<[string, string, string?]>([
   ['id,n,n\n1,2,3', 'line 1: "n" is the name of two columns'],

@@ -123,7 +123,7 @@ it('holds the due work through a restart and a backup, until resume', async () =
   await expect.poll(() => third.mailed, patiently).toEqual(['y']);
 });
 
-it('restores a moment on hold, and begins after the later entries of the source', async () => {
+it('holds by default with --at, and begins after the later entries of the source', async () => {
   const [source, folder] = [newFolder(), newFolder()];
   const old = await start(source, {});
   await old.ann.note('a');

@@ -75,19 +75,22 @@ function addFollower(leader: Counter): Promise<void> {
 it.each([
   ['damaged', flipBit],
   ['missing', rm],
-])('a leader whose snapshot is %s ends, and saves the only good state', async (reason, harm) => {
-  const first = start('a', alone);
-  await first.dispatch('x');
-  await askNode(nodes.a, { type: 'snapshot' }, 20_000);
-  await first.stop();
-  const [a, b] = [start('a', alone), start('b', { initialVoters: [] })];
-  await a.dispatch('x');
-  await harm(await fileOf('snapshot-'));
-  await expect(addFollower(a)).rejects.toMatchObject({ reason });
-  await expect(a.stop()).rejects.toThrow('rxraft resync');
-  expect(await start('a', alone).read((count) => count)).toBe(2);
-  await firstValueFrom(b.state$.pipe(filter((count) => count === 2)));
-});
+])(
+  'a leader whose snapshot is %s saves its state before it ends, so a restart is enough',
+  async (reason, harm) => {
+    const first = start('a', alone);
+    await first.dispatch('x');
+    await askNode(nodes.a, { type: 'snapshot' }, 20_000);
+    await first.stop();
+    const [a, b] = [start('a', alone), start('b', { initialVoters: [] })];
+    await a.dispatch('x');
+    await harm(await fileOf('snapshot-'));
+    await expect(addFollower(a)).rejects.toMatchObject({ reason });
+    await expect(a.stop()).rejects.toThrow('rxraft resync');
+    expect(await start('a', alone).read((count) => count)).toBe(2);
+    await firstValueFrom(b.state$.pipe(filter((count) => count === 2)));
+  },
+);
 
 it('a leader whose log is damaged ends', async () => {
   const a = start('a', alone);

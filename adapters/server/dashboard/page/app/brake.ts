@@ -82,7 +82,10 @@ export class Brake {
     });
   }
 
-  /** Sends one batch at a time, so that other commands get their turn. */
+  /**
+   * Sends one batch at a time, so that other commands get their turn. If the page is closed, the
+   * remaining timers stay.
+   */
   private async cancelAll({ name, count }: PendingWork): Promise<void> {
     const total = countText(count);
     const question = `Cancel all ${total} pending or failed timers and tasks named ${name}?`;
