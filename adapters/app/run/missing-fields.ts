@@ -34,6 +34,7 @@ import { firstIssues, synchronous } from '../model/schema.js';
 
 type Path = readonly string[];
 
+/** Bounds the work at a start. Further records and fields get no warning. */
 const maxPerTable = { records: 100, bytes: 1 << 20, ms: 20, warnings: 10 };
 /** The pause before each table, in which the node serves its requests. */
 const pauseMs = 50;

@@ -1,6 +1,7 @@
 /** Reads certificates, keys and tokens as editors, shells and secret stores save them. */
 import { readFileSync, statSync } from 'node:fs';
 
+/** A longer file of tokens or certificates is refused. */
 const maxBytes = 16 << 20;
 
 /** Windows PowerShell saves UTF-16. Drops byte order marks and zero-width spaces. */

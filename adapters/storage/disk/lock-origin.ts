@@ -4,7 +4,8 @@
  * On a local disk it does. On a network file system, the socket of a running process refuses all
  * other machines, and can refuse other mounts. No time limit helps, because a frozen holder writes
  * when it continues. So the name of such a lock has its origin, and the holder has ended only if it
- * used this very mount, or an earlier boot of this machine.
+ * used this very mount, or an earlier boot of this machine. A container recognizes its own lock
+ * after a reboot if it has a fixed host name, and mounts the host's `/etc/machine-id`.
  *
  * This does not cover systems other than Linux, folders that a host shares with several of its
  * virtual machines, and cloned machines with the same machine id and host name.
