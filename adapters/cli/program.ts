@@ -195,12 +195,13 @@ const nodeExample = `Example, for the first of three machines:
 `;
 
 const nodeHelp = `
-logrotate can rotate the files of --audit and --trace without sending a signal.
-Set dateext, because the node uses the name FILE.1 itself. --trace costs one
-system call for each event.
+logrotate can rotate the files of --audit and --trace
+without sending a signal. Set dateext, because the node uses
+the name FILE.1 itself. --trace costs one system call for
+each event.
 
-If the values are large, start the node as follows. That saves CPU time, and
-costs some tens of MB of memory.
+If the values are large, start the node as follows. That
+saves CPU time, and costs some tens of MB of memory.
   $ node --heap-growing-percent=400 $(which rxraft) node …
 `;
 

@@ -77,7 +77,7 @@ export function auditLabelsWith(shown: (key: Key) => Key): AuditLabels {
   };
 }
 
-/** Renewals would push all other lines out of the log. */
+/** Renewals would push all other lines out of the log. The expiry of a key gets no line either. */
 function isAudited(step: Check | Operation): boolean {
   return !('type' in step) || step.type !== 'renew';
 }

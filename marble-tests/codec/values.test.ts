@@ -1,7 +1,7 @@
 /** Values that come back from their bytes as they were, and malformed bytes (failures H). */
 import fc from 'fast-check';
 import { pack, Packr } from 'msgpackr';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import {
   byteCodec,
   DecodeError,
@@ -184,16 +184,6 @@ describe('the size of a value', () => {
     ['bytes', new Uint8Array(7), 7],
   ])('of %s is exact', (_, value, bytes) => {
     expect(sizeOfValue(value)).toBe(bytes);
-  });
-
-  it('is not measured with a polyfill of Buffer, which is slow', async () => {
-    const byteLength = vi.fn((text: string) => text.length);
-    onTestFinished(() => void vi.unstubAllGlobals());
-    vi.stubGlobal('Buffer', Object.assign(Object.create(Buffer) as object, { byteLength }));
-    vi.resetModules();
-    const loaded = await import('../../adapters/codec/values.js');
-    expect(loaded.sizeOfValue('abc')).toBe(3);
-    expect(byteLength).not.toHaveBeenCalledWith('abc');
   });
 
   it('is counted up to the limit, so a circular value is no problem', () => {

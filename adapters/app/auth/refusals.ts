@@ -3,6 +3,7 @@
  * one with which the login reports a conflict. So the leader marks the message, which nodes of all
  * releases pass on, and the node that has asked removes that mark.
  *
+ * A table's refusal of the trigger's write, such as `duplicate`, is answered in the same way.
  * An OAuth callback redirects to its error page with the code.
  */
 import { APIError } from 'better-auth/api';

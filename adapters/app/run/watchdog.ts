@@ -3,7 +3,10 @@ import { createContext, Script } from 'node:vm';
 import { clearSource } from 'msgpackr';
 import type { Watchdog } from './run-limit.js';
 
-/** A script's timeout also covers the functions that it calls. Node starts a thread for each run. */
+/**
+ * The timeout of a script also covers the functions that it calls. Node starts a thread for each
+ * run that has a timeout.
+ */
 export function watchdogOf(): Watchdog {
   const script = new Script('work()');
   const globals: { work: (() => void) | null } = { work: null };
