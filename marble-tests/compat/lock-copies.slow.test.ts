@@ -5,7 +5,7 @@ import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';
 import { secondCopy } from '../copies/second-copy.js';
 import { pass, settle } from '../stepped-time.js';
 
-const other = secondCopy("export * from './adapters/compat/recipes/locks.ts';") as typeof own;
+const other = secondCopy("export * from './adapters/compat/paths/recipes/locks.ts';") as typeof own;
 
 it.each([
   ['the same copy', own],
