@@ -57,7 +57,7 @@ afterAll(() => {
   page.remove();
 });
 
-// cluster/production.test.ts runs the program of the guide.
+// on-disk/production.test.ts runs the program of the guide.
 it('compiles', () => {
   expect(page.compileErrors()).toEqual([]);
   expect(errorsOf([page.write(example, 'example')])).toEqual([]);

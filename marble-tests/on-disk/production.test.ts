@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
-import { cleanUp, Run, temporaryFolder } from './cluster.js';
+import { cleanUp, Run, temporaryFolder } from '../cluster/cluster.js';
 
 const page = new Snippets('docs/guides/production.md', 'production-start');
 
