@@ -26,7 +26,8 @@ async function contained(
 ): Promise<void> {
   const { terms, runs, warnings, errors } = cluster.workload;
   const before = { leaders: terms.size, runs: runs.length };
-  cluster.workload.hasOnlyBadCode = true;
+  // A migration runs outside of the rounds, so its crashes count against the work of an open one.
+  cluster.workload.hasOnlyBadCode = name !== 'crashingMigration';
   await inject();
   const reports = kind === 'slow' ? warnings : errors;
   await cluster.until(`a report names ${name}`, () => reports.some((text) => text.includes(name)));
@@ -62,7 +63,7 @@ async function inTimer(cluster: AppCluster, kind: Kind): Promise<void> {
 }
 
 /** A slow migration is slow in sum. The others are corrected after their report. */
-async function inMigration(cluster: AppCluster, kind: Kind): Promise<void> {
+export async function inMigration(cluster: AppCluster, kind: Kind): Promise<void> {
   const { workload, members, random } = cluster;
   const name = `${kind}Migration`;
   const deploy = async (behavior: Behavior): Promise<void> => {
