@@ -1,5 +1,6 @@
 /** `history` of a table, and `export` with `--deleted` and `--tables`, on real archives. */
 import { readdirSync, writeFileSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { concatMap, firstValueFrom } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -188,18 +189,28 @@ describe('an app', () => {
       'export --from gym',
       'export --deleted --from gym',
       'export --raw',
-      'export --sqlite all.db',
       'rehearse --app gym.mjs --from gym --export tokens',
       ...inCampaign(
         'export tokens ./tokens',
         'export --raw --from gym',
         'export --raw --deleted --from gym',
-        'export --raw --sqlite raw.db',
-        'export --sqlite past.db --from gym --tables members,tokens',
       ),
     ])('rxraft %s succeeds, and warns that its output has a secret table', async (line) => {
       const { code, stderr } = await rxraft(line);
       expect([code, stderr]).toEqual([0, expect.stringContaining('has secret tables: tokens.\n')]);
+    });
+
+    it.each([
+      'export --sqlite all.db',
+      'export --raw --sqlite raw.db',
+      'export --sqlite past.db --from gym --tables members,tokens',
+    ])('rxraft %s warns of the secret table, or names the Node that it needs', async (line) => {
+      const { code, stderr } = await rxraft(line);
+      expect([code, stderr]).toEqual(
+        isBuiltin('node:sqlite')
+          ? [0, expect.stringContaining('has secret tables: tokens.\n')]
+          : [2, expect.stringContaining('with Node 22.13 or later')],
+      );
     });
   });
 });
