@@ -26,8 +26,7 @@ async function contained(
 ): Promise<void> {
   const { terms, runs, warnings, errors } = cluster.workload;
   const before = { leaders: terms.size, runs: runs.length };
-  // A migration runs outside of the rounds, so its crashes count against the work of an open one.
-  cluster.workload.hasOnlyBadCode = name !== 'crashingMigration';
+  cluster.workload.hasOnlyBadCode = true;
   await inject();
   const reports = kind === 'slow' ? warnings : errors;
   await cluster.until(`a report names ${name}`, () => reports.some((text) => text.includes(name)));

@@ -42,7 +42,8 @@ it('postpones a due timer, and loses none, if a migration ends two leaders besid
   const plan = { faults: { crash }, nodes: 1 };
   const isPostponed = (text: string): boolean => /^command expire .*two leaders were/.test(text);
   const workloads: AppWorkload[] = [];
-  const workloadOf = (cluster: Cluster): AppWorkload => (workloads[0] = new AppWorkload(cluster));
+  const workloadOf = (cluster: Cluster): AppWorkload =>
+    (workloads[0] = Object.assign(new AppWorkload(cluster), { isExcused: isPostponed }));
   // In about one run of nine, both crashes fall into a round of the timer.
   for (let seed = 44; seed < 144 && !workloads[0]?.errors.some(isPostponed); seed += 1) {
     await simulateWorkload(workloadOf, seed, 0, plan);
