@@ -143,7 +143,8 @@ function compactKeepingTail<C, S>(
   );
   for (const peer of state.role === 'leader' ? state.peers : []) {
     const peerIndex = Math.min(index, Math.max(peer.sentSnapshotIndex, peer.match));
-    const lag = index - peerIndex + log.bytesBetween(peerIndex, index);
+    const bytes = state.estimatesSizes ? 0 : log.bytesBetween(peerIndex, index);
+    const lag = index - peerIndex + bytes;
     const isShrinking = lag < peer.retainedLag;
     const isRetained = isShrinking || peer.compactionsLeft > 0;
     peer.retainedLag = isRetained ? lag : 0;

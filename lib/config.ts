@@ -14,13 +14,11 @@ import type { Snapshot } from './snapshot.js';
 export interface Limits {
   /** Entries per message and per `apply`. At most 1,048,576. Default 4,096. */
   readonly entriesPerMessage: number;
-  /**
-   * Bytes of commands per message. A message has at least one entry. Default 1 MiB. Needs `sizeOf`.
-   */
+  /** Bytes of commands per message. A message has at least one entry. Default 1 MiB. */
   readonly bytesPerMessage: number;
   /** Entries sent to a peer and not acknowledged yet. Default 65,536. */
   readonly entriesInFlight: number;
-  /** Bytes of commands sent to a peer and not acknowledged yet. Default 16 MiB. Needs `sizeOf`. */
+  /** Bytes of commands sent to a peer and not acknowledged yet. Default 16 MiB. */
   readonly bytesInFlight: number;
   /** Entries in the leader's log that are not committed yet. Default 131,072. */
   readonly uncommittedEntries: number;
@@ -45,7 +43,10 @@ export interface Limits {
    * that is catching up after a snapshot.
    */
   readonly trailingEntries: number;
-  /** Bytes of commands in these entries. Default 16 MiB. Needs `sizeOf`. */
+  /**
+   * Bytes of commands in these entries. Default 16 MiB. If you set `trailingEntries` and give no
+   * `sizeOf`, there is no default, so that the node keeps as many entries as you have asked for.
+   */
   readonly trailingBytes: number;
 }
 
@@ -104,7 +105,11 @@ export interface RaftConfig<C = unknown, S = unknown> extends Partial<Recovered<
    * can change it. Two nodes that disagree about it do no harm.
    */
   readonly priority?: Priority;
-  /** The size of a command in bytes. Must always return the same number for the same command. */
+  /**
+   * The size of a command in bytes. Must always return the same number for the same command.
+   * Default: an estimate from the texts, bytes and values in the command. The estimate limits
+   * messages, the entries in flight and the trailing entries, and never refuses a proposal.
+   */
   readonly sizeOf?: (command: C) => number;
   /** Keeps old commands out of memory. Needs `sizeOf`. By default, they stay until a snapshot. */
   readonly unload?: Unload<C>;
@@ -189,6 +194,14 @@ export function limitsOf(limits: Partial<Limits> = {}): Limits {
     throw new ConfigError('limits.entriesPerMessage', `must be at most ${maxEntriesPerMessage}`);
   }
   return all as unknown as Limits;
+}
+
+/** The limits of a node. A program that asks for a long tail may have no way to send snapshots. */
+export function limitsOfNode<C>({ limits = {}, sizeOf }: RaftConfig<C>): Limits {
+  const all = limitsOf(limits);
+  const countsOnlyEntries =
+    !sizeOf && limits.trailingEntries !== undefined && limits.trailingBytes === undefined;
+  return countsOnlyEntries ? { ...all, trailingBytes: Number.MAX_SAFE_INTEGER } : all;
 }
 
 /** Validates the recovered state, so that no node starts from an inconsistent log. */

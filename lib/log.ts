@@ -9,6 +9,7 @@ import { Column } from './column.js';
 import type { Unload } from './config.js';
 import type { ConfigEntry, LogEntries, TermRun } from './entries.js';
 import { withEmptySlots } from './entries.js';
+import { estimateSize } from './estimate.js';
 import { ensure } from './invariant.js';
 import type { LogIndex, LogPosition, Term } from './position.js';
 import { origin } from './position.js';
@@ -27,8 +28,8 @@ export class Log<C> {
   latestConfigIndex: LogIndex = 0;
   /** Null until the first command that is not undefined. */
   private commands: Column<C | undefined> | null = null;
-  /** For each index, the total size of all commands up to it. Null without `sizeOf`. */
-  private readonly bytes: Column<number> | null;
+  /** For each index, the total size of all commands up to it. Null if `commands` is. */
+  private bytes: Column<number> | null = null;
   private totalBytes = 0;
   /** The newest slice. The message, the write and the apply of one turn share it. */
   private shared: LogEntries<C> | null = null;
@@ -38,9 +39,7 @@ export class Log<C> {
   constructor(
     private readonly sizeOf: ((command: C) => number) | null,
     private readonly unload?: Unload<C>,
-  ) {
-    this.bytes = sizeOf === null ? null : new Column<number>((slots) => new Float64Array(slots), 0);
-  }
+  ) {}
 
   get lastPosition(): LogPosition {
     return { term: this.lastTerm, index: this.lastIndex };
@@ -162,12 +161,9 @@ export class Log<C> {
     if (skip === 0) this.shared = entries;
   }
 
-  /**
-   * Appends entries without commands. If the log stores no commands or sizes, only `lastIndex`
-   * changes.
-   */
+  /** Appends entries without commands. If the log stores none, only `lastIndex` changes. */
   private pushEmpty(count: number): void {
-    if (this.commands === null && this.bytes === null) this.lastIndex += count;
+    if (this.commands === null) this.lastIndex += count;
     else for (let more = count; more > 0; more -= 1) this.push(undefined);
   }
 
@@ -178,11 +174,11 @@ export class Log<C> {
         (slots) => new Array<undefined>(slots).fill(undefined),
         undefined,
       );
+      this.bytes ??= new Column<number>((slots) => new Float64Array(slots), 0);
+      this.totalBytes += this.sizeOf === null ? estimateSize(command) : this.sizeOf(command);
     }
-    if (this.commands !== null) this.commands.push(this.lastIndex, command);
-    if (this.bytes === null || this.sizeOf === null) return;
-    if (command !== undefined) this.totalBytes += this.sizeOf(command);
-    this.bytes.push(this.lastIndex, this.totalBytes);
+    this.commands?.push(this.lastIndex, command);
+    this.bytes?.push(this.lastIndex, this.totalBytes);
   }
 
   /** Removes all entries after `index`, with their configurations (§6). */
@@ -222,10 +218,8 @@ export class Log<C> {
     this.runs.length = 0;
     this.configs.length = 0;
     this.findLatestConfig();
-    this.commands = null;
-    this.bytes?.cutAfter(-1);
+    this.commands = this.bytes = null;
     this.totalBytes = 0;
-    this.bytes?.push(base.index, 0);
     this.shared = null;
   }
 
@@ -240,7 +234,7 @@ export class Log<C> {
     }
   }
 
-  /** The size of the commands after `from`, up to `to`. 0 without `sizeOf`. */
+  /** The size of the commands after `from`, up to `to`. */
   bytesBetween(from: LogIndex, to: LogIndex): number {
     return this.bytesUpTo(to) - this.bytesUpTo(from);
   }

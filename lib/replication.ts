@@ -37,6 +37,7 @@ export function onProposed<C, S>(
 function isOverloaded<C, S>(state: State<C, S>, count: number): boolean {
   const { log, limits, commitIndex } = state;
   if (log.lastIndex - commitIndex + count > limits.uncommittedEntries) return true;
+  if (state.estimatesSizes) return false;
   return log.bytesBetween(commitIndex, log.lastIndex) >= limits.uncommittedBytes;
 }
 

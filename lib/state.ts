@@ -10,7 +10,7 @@ import { Peer } from './calls.js';
 import type { ClusterConfig } from './cluster-config.js';
 import { isVoter, uniqueNodes } from './cluster-config.js';
 import type { Limits, RaftConfig } from './config.js';
-import { initialConfigOf, limitsOf, priorityOf, recoveredOf, unloadOf } from './config.js';
+import { initialConfigOf, limitsOfNode, priorityOf, recoveredOf, unloadOf } from './config.js';
 import { Log } from './log.js';
 import type { LogIndex, LogPosition, NodeGeneration, NodeId, Term } from './position.js';
 import { comparePositions, origin } from './position.js';
@@ -59,6 +59,8 @@ export interface WaitingRead {
 export class State<C, S> {
   readonly id: NodeId;
   readonly limits: Limits;
+  /** There is no `sizeOf`. An estimate limits only messages, the window and the trailing entries. */
+  readonly estimatesSizes: boolean;
   readonly generation: NodeGeneration;
   readonly announceCommits: boolean;
   priority: number;
@@ -181,7 +183,8 @@ export class State<C, S> {
     const recovered = recoveredOf(config);
     const initial = initialConfigOf(config);
     this.id = config.id;
-    this.limits = limitsOf(config.limits);
+    this.limits = limitsOfNode(config);
+    this.estimatesSizes = !config.sizeOf;
     this.announceCommits = config.announceCommits ?? true;
     this.priority = priorityOf(config);
     this.lostPosition = config.lostPosition ?? origin;

@@ -44,7 +44,7 @@ function stepDown<C, S>(state: State<C, S>, actions: Action<C, S>[]): Action<C, 
 /** Returns all pending actions without clearing them. */
 export function render<C, S>(state: State<C, S>): Action<C, S>[] {
   const actions: Action<C, S>[] = [];
-  if (state.answersDue.length > 0) actions.push(...state.answersDue);
+  for (const answer of state.answersDue) actions.push(answer);
   if (state.roleDue) renderRole(state, actions);
   const { latestConfig: config, latestConfigIndex: index } = state.log;
   if (config !== state.reportedConfig) actions.push({ type: 'configChanged', config, index });
@@ -301,7 +301,8 @@ function applyEnd<C, S>(state: State<C, S>): LogIndex {
   const end = Math.min(state.commitIndex, state.durableIndex);
   if (start < state.log.base.index || end <= start) return start;
   const { entriesPerMessage, bytesPerMessage } = state.limits;
-  return Math.min(end, state.log.lastWithin(start, entriesPerMessage, bytesPerMessage));
+  const bytes = state.estimatesSizes ? Infinity : bytesPerMessage;
+  return Math.min(end, state.log.lastWithin(start, entriesPerMessage, bytes));
 }
 
 function renderApply<C, S>(state: State<C, S>, actions: Action<C, S>[]): void {

@@ -22,6 +22,7 @@
  */
 import type { Action } from '../../lib/action.js';
 import type { RaftConfig } from '../../lib/config.js';
+import { estimateSize } from '../../lib/estimate.js';
 import type { Input } from '../../lib/input.js';
 import { Node } from '../../lib/node.js';
 import type { State } from '../../lib/state.js';
@@ -165,7 +166,7 @@ class RecordedNode<C, S> extends Node<C, S> {
     private readonly recorder: Recorder,
   ) {
     super(config);
-    this.sizeOf = config.sizeOf ?? (() => 0);
+    this.sizeOf = config.sizeOf ?? estimateSize;
   }
 
   override handle(input: Input<C, S>): void {

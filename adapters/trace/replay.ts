@@ -157,7 +157,8 @@ export class ReplayedNode extends Node<number, null> {
   restarted(at: number): ReplayedNode | null {
     if (!this.hasDiverged) return null;
     const { generation = 0, ...saved } = this.recovered;
-    const state = new State<number, null>({ ...saved, generation: generation + 1 });
+    const sizes = this.state.estimatesSizes ? {} : { sizeOf: (size: number) => size };
+    const state = new State<number, null>({ ...saved, ...sizes, generation: generation + 1 });
     const text = lineOfState(state, (size) => size, { at, isStart: true });
     const line = JSON.parse(text, withGaps) as RecordedState;
     const node = new ReplayedNode(line, this.others, this.changes);

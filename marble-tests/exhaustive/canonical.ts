@@ -19,6 +19,9 @@ const ignored = new Set([
   // These are caches of `Log` and `Column`.
   'shared',
   'newest',
+  // The sizes of commands stay far below the limits in bytes.
+  'bytes',
+  'totalBytes',
 ]);
 
 /** `startPreVote` resets these fields, and they are read only while `preVoting`. */

@@ -14,6 +14,7 @@ import {
   origin,
   positionedEntries,
 } from '../../lib/index.js';
+import { estimateSize } from '../../lib/estimate.js';
 import { Log } from '../../lib/log.js';
 import { abc, at } from './alphabet.js';
 
@@ -47,10 +48,12 @@ class LogModel {
     return this.list.find(({ position }) => position.index === index)?.position.term ?? null;
   }
 
-  bytes(from: number, to: number): number {
+  bytes(from: number, to: number, sized = true): number {
+    const size = sized ? sizeOf : estimateSize;
     return this.list
       .filter(({ position: { index } }) => index > from && index <= to)
-      .map(({ entry }) => (entry.type === 'command' ? (entry.command?.length ?? 0) : 0))
+      .map(({ entry }) => (entry.type === 'command' ? entry.command : undefined))
+      .map((command) => (command === undefined ? 0 : size(command)))
       .reduce((sum, size) => sum + size, 0);
   }
 
@@ -176,8 +179,8 @@ function expectSame(log: Log<string>, model: LogModel, sized: boolean): void {
       ({ position }) => position.index > index && position.term !== term,
     );
     expect(log.runAfter(index)).toBe(next?.position.index ?? last.index + 1);
-    expect(log.bytesBetween(index, last.index)).toBe(sized ? model.bytes(index, last.index) : 0);
-    expect(log.bytesBetween(base.index, index)).toBe(sized ? model.bytes(base.index, index) : 0);
+    expect(log.bytesBetween(index, last.index)).toBe(model.bytes(index, last.index, sized));
+    expect(log.bytesBetween(base.index, index)).toBe(model.bytes(base.index, index, sized));
   }
   expectSlice(log, model, base.index, last.index);
 }
@@ -206,7 +209,7 @@ function expectSearches(
     for (const count of [1, 1 + more, 100]) {
       let end = from + 1;
       const fits = (to: number): boolean =>
-        to <= last.index && to <= from + count && (!sized || model.bytes(from, to) <= bytes);
+        to <= last.index && to <= from + count && model.bytes(from, to, sized) <= bytes;
       while (fits(end + 1)) end += 1;
       expect(log.lastWithin(from, count, bytes)).toBe(end);
     }
@@ -216,7 +219,7 @@ function expectSearches(
 describe('a log equals the list of its entries', () => {
   it.each([
     ['with sizes', true],
-    ['without sizes', false],
+    ['with estimated sizes', false],
   ])('after random operations, %s', (_, sized) => {
     assert(
       property(array(step, { maxLength: 30 }), (list) => {

@@ -1,0 +1,40 @@
+/** The size of a command, for a node without the option `sizeOf`. */
+
+/** For a number, a reference, or the head of a text, a list or an object. */
+const valueBytes = 8;
+
+/** Ends the walk through a command that refers to much of the program. */
+const maxObjects = 65_536;
+
+/**
+ * Adds up the lengths of the texts, keys and bytes in a command, and 8 bytes for each value. Each
+ * object counts once, so a circular command has a size too. Never throws.
+ */
+export function estimateSize(command: unknown): number {
+  const objects = new Set<object>();
+  let bytes = 0;
+  const add = (value: unknown): void => {
+    bytes += valueBytes;
+    if (typeof value === 'string') bytes += value.length;
+    else if (typeof value !== 'object' || value === null) return;
+    else if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) bytes += value.byteLength;
+    else if (objects.size < maxObjects) objects.add(value);
+  };
+  try {
+    add(command);
+    // The loop also reaches the objects that it adds.
+    for (const object of objects) {
+      if (Array.isArray(object) || object instanceof Set || object instanceof Map) {
+        for (const item of object as Iterable<unknown>) add(item);
+        continue;
+      }
+      for (const key of Object.keys(object)) {
+        bytes += key.length;
+        add((object as Readonly<Record<string, unknown>>)[key]);
+      }
+    }
+  } catch {
+    // A getter has thrown. The codec of a store or a network reports that.
+  }
+  return bytes;
+}
