@@ -8,6 +8,7 @@ import type { RaftConfig } from './config.js';
 import { emptyEntries } from './entries.js';
 import type { Input } from './input.js';
 import { Node } from './node.js';
+import { hasStackRoom } from './stack.js';
 
 /**
  * Turns inputs (messages, timeouts, proposals …) into actions. Each subscription starts a new node
@@ -70,6 +71,7 @@ export function raft<C = unknown, S = unknown>(
       let isRunning = true;
       let isScheduled = false;
       let isEnding = false;
+      let failure: { readonly error: unknown } | null = null;
 
       /** Handles all queued inputs, then emits their actions. */
       const turn = (): void => {
@@ -92,6 +94,11 @@ export function raft<C = unknown, S = unknown>(
       const isTurnDue = (): boolean => !subscriber.closed && (waiting.length > 0 || node.isMoreDue);
       const isSynchronous = (): boolean => scheduler === undefined || isEnding;
 
+      /** If the caller has used up the stack, the next input reports the failure. */
+      const reportFailure = (): void => {
+        if (failure !== null && hasStackRoom()) subscriber.error(failure.error);
+      };
+
       const run = (): void => {
         isRunning = true;
         isScheduled = false;
@@ -99,7 +106,8 @@ export function raft<C = unknown, S = unknown>(
           do turn();
           while (isTurnDue() && isSynchronous());
         } catch (error) {
-          subscriber.error(error);
+          failure = { error };
+          return reportFailure();
         }
         isRunning = false;
         if (isEnding) subscriber.complete();
@@ -107,13 +115,17 @@ export function raft<C = unknown, S = unknown>(
       };
 
       const runSoon = (): void => {
+        if (failure !== null) return reportFailure();
         if (isRunning || isScheduled) return;
+        if (scheduler === undefined) return run();
         isScheduled = true;
-        if (scheduler === undefined) run();
-        else {
+        try {
           // A finished step of an RxJS scheduler stays open until it is unsubscribed.
           step.unsubscribe();
           step = scheduler.schedule(run);
+        } catch (error) {
+          failure = { error };
+          reportFailure();
         }
       };
 
@@ -128,7 +140,8 @@ export function raft<C = unknown, S = unknown>(
           error: (error: unknown) => subscriber.error(error),
           complete: () => {
             isEnding = true;
-            if (!isRunning) run();
+            if (failure !== null) reportFailure();
+            else if (!isRunning) run();
           },
         }),
       );

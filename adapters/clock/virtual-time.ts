@@ -6,6 +6,7 @@
  */
 import type { Observable, SchedulerLike } from 'rxjs';
 import { AsyncSubject, defer, observable, observeOn } from 'rxjs';
+import { stackSafe } from './stack-safe.js';
 import { isTurnScheduler } from './turn-scheduler.js';
 
 /**
@@ -76,7 +77,7 @@ export function promiseOf<T>(
   const operand$ = defer(() => {
     // The subscriber gets the error.
     promise.catch(() => undefined);
-    return scheduler === null ? settled$ : settled$.pipe(observeOn(scheduler));
+    return settled$.pipe(scheduler === null ? stackSafe() : observeOn(scheduler));
   });
   operands.add(promise);
   return Object.assign(promise, { [observable]: () => operand$ });

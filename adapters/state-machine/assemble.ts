@@ -1,5 +1,6 @@
 /** Joins the requests and the applied log into the `StateMachine` that a program holds. */
 import { BehaviorSubject, Observable } from 'rxjs';
+import { stackSafe } from '../clock/stack-safe.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { promiseOf } from '../clock/virtual-time.js';
 import { AppliedLog } from './applied-log.js';
@@ -18,7 +19,7 @@ export function stateMachineOf<State, Command, Result, Batch, Data>(
   const promised = <T>(start: (receiver: Receiver<T>) => void): Promise<T> =>
     promiseOf(start, settings.scheduler);
   const observed = <T>(start: (receiver: Receiver<T>) => void): Observable<T> =>
-    new Observable((subscriber) =>
+    new Observable<T>((subscriber) =>
       start({
         resolve: (value) =>
           log.whenApplied(() => {
@@ -27,7 +28,7 @@ export function stateMachineOf<State, Command, Result, Batch, Data>(
           }),
         reject: (error) => log.whenApplied(() => subscriber.error(error)),
       }),
-    );
+    ).pipe(stackSafe());
   const kept = atTheCall();
   let used = false;
   return {

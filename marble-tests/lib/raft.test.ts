@@ -3,7 +3,8 @@ import type { SchedulerAction, SchedulerLike, Subscription } from 'rxjs';
 import { NEVER, Subject, VirtualTimeScheduler, of, share, take, tap } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import type { RaftConfig } from '../../lib/index.js';
-import { clusterOf, InvariantError, raft } from '../../lib/index.js';
+import { clusterOf, InvariantError, Node, raft } from '../../lib/index.js';
+import { hasStackRoom } from '../../lib/stack.js';
 import { marbles } from '../marbles.js';
 import type { TestInput, TestAction } from './alphabet.js';
 import {
@@ -293,5 +294,37 @@ describe('turns', () => {
     expect(steps.filter((step) => !step.closed).length).toBeLessThanOrEqual(1);
     subscription.unsubscribe();
     expect(steps.filter((step) => !step.closed)).toEqual([]);
+  });
+});
+
+describe('a core that can not go on errors', () => {
+  it('if its scheduler throws', () => {
+    const fault = new Error('no more turns');
+    const schedule = (): never => {
+      throw fault;
+    };
+    const input$ = new Subject<TestInput>();
+    const errors: unknown[] = [];
+    input$
+      .pipe(raft(one, { now: () => 0, schedule }))
+      .subscribe({ error: (error: unknown) => errors.push(error) });
+    input$.next(timedOut);
+    expect(errors).toEqual([fault]);
+  });
+
+  it('at its next input, if a caller has left no room on the stack for the error', () => {
+    const input$ = new Subject<TestInput>();
+    const errors: unknown[] = [];
+    const overflow = (): number => 1 + overflow();
+    const node = new Node(one);
+    node.handle = overflow;
+    input$
+      .pipe(raft(one, undefined, () => node))
+      .subscribe({ error: (error: unknown) => errors.push(error) });
+    const sendFromFullStack = (): number =>
+      hasStackRoom() ? 1 + sendFromFullStack() : (input$.next(timedOut), 0);
+    sendFromFullStack();
+    input$.next(timedOut);
+    expect(errors).toEqual([expect.any(RangeError)]);
   });
 });

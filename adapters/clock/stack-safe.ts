@@ -1,0 +1,32 @@
+/** Keeps requests that are answered at once from overflowing the stack. */
+import type { MonoTypeOperatorFunction } from 'rxjs';
+import { Observable } from 'rxjs';
+import { hasStackRoom } from '../../lib/stack.js';
+import { defaultScheduler } from './turn-scheduler.js';
+
+/**
+ * For a request that may end during its subscription, for example with a refusal. `concatMap`,
+ * `retry` and `repeat` then subscribe to the next request from within that call, so the stack grows
+ * with each one. If the stack is nearly full, this operator passes the end on in the next turn,
+ * which in a diagram is the same frame. Otherwise it changes nothing.
+ */
+export function stackSafe<T>(): MonoTypeOperatorFunction<T> {
+  return (request$) =>
+    new Observable((subscriber) => {
+      let isSubscribing = true;
+      let isPostponed: boolean | undefined;
+      const pass = (notify: () => void): void => {
+        isPostponed ??= isSubscribing && !hasStackRoom();
+        if (isPostponed) subscriber.add(defaultScheduler().schedule(notify));
+        else notify();
+      };
+      subscriber.add(
+        request$.subscribe({
+          next: (value) => pass(() => subscriber.next(value)),
+          error: (error: unknown) => pass(() => subscriber.error(error)),
+          complete: () => pass(() => subscriber.complete()),
+        }),
+      );
+      isSubscribing = false;
+    });
+}
