@@ -7,6 +7,7 @@ import { validateConfig } from '../../lib/cluster-config.js';
 import type { LogEntries } from '../../lib/entries.js';
 import type { LogPosition } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
+import { decodeApart, encodeApart } from './isolation.js';
 import { DecodeError, pack, unpackList } from './message-pack.js';
 import type { Codec } from './values.js';
 
@@ -20,7 +21,7 @@ export function fieldsOfEntries<C>(entries: LogEntries<C>, commands: Codec<C>): 
   if (fault !== null) throw new RangeError(`the entries can't be packed: ${fault}`);
   const { prevPosition, length, terms, configs } = entries;
   const column = entries.commands?.map((command) =>
-    command === undefined ? null : commands.encode(command),
+    command === undefined ? null : encodeApart(commands, command),
   );
   return [
     prevPosition.term,
@@ -61,7 +62,7 @@ export function packSnapshot<S>(snapshot: Snapshot<S>, data: Codec<S>): Uint8Arr
   const { position, config } = snapshot;
   const fault = validateConfig(config);
   if (fault !== null) throw new RangeError(`the snapshot can't be packed: ${fault}`);
-  const bytes = data.encode(snapshot.data);
+  const bytes = encodeApart(data, snapshot.data);
   return pack([position.term, position.index, ...listsOf(config), bytes]);
 }
 
@@ -116,7 +117,7 @@ function commandOf<C>(slot: unknown, commands: Codec<C>): C | undefined {
 function decodeWith<T>(codec: Codec<T>, bytes: unknown): T {
   if (!(bytes instanceof Uint8Array)) throw new DecodeError('expected bytes');
   try {
-    return codec.decode(bytes);
+    return decodeApart(codec, bytes);
   } catch (cause) {
     throw new DecodeError("a command or a snapshot's data can't be decoded", { cause });
   }

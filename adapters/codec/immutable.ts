@@ -31,6 +31,10 @@ export function immutableTypeOf(value: object): ImmutableType | null {
   throw refusal(`an immutable ${type} can change its order at a restart: use an Ordered${type}`);
 }
 
+export function isOrderedImmutable(value: object): value is ImmutableCollection {
+  return has(value, 'ORDERED') && (has(value, 'LIST') || has(value, 'MAP') || has(value, 'SET'));
+}
+
 /** The values of any collection or record of the package, or null. A lazy sequence gives none. */
 export function immutableItemsOf(value: object): Iterable<unknown> | null {
   if (!has(value, 'ITERABLE') && !has(value, 'RECORD')) return null;
@@ -49,6 +53,16 @@ export function findImmutable(value: unknown): ImmutableCollection | null {
     if (found !== null) return found;
   }
   return null;
+}
+
+/** `findImmutable` for an initial state. Never throws. */
+export function immutableIn(initialState: unknown): ImmutableCollection | null {
+  try {
+    return findImmutable(initialState);
+  } catch {
+    // It is circular, or has a collection without an order. The codec refuses both.
+    return null;
+  }
 }
 
 function has(value: object, mark: string): boolean {

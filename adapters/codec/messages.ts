@@ -15,7 +15,7 @@ import type { Message } from '../../lib/message.js';
 import type { LogIndex, NodeId, Term } from '../../lib/position.js';
 import { entriesOfFields, fieldsOf, fieldsOfEntries, naturalOf, positionOf } from './entries.js';
 import { DecodeError, pack, packTemporary, unpackList } from './message-pack.js';
-import { copyCommands, recentBytes } from './recent-bytes.js';
+import { copyCommands, encodedCommands, recentBytes } from './recent-bytes.js';
 import type { Codec } from './values.js';
 
 const kindOf = {
@@ -79,7 +79,7 @@ export function messageCodec<C>(
 
 function packToSend<C>(entries: LogEntries<C>, commands: Codec<C>): Uint8Array {
   const fields = fieldsOfEntries(entries, commands);
-  recentBytes.get(commands)?.add(entries, copyCommands(fields));
+  recentBytes.get(commands)?.add(entries, encodedCommands(fields));
   return packTemporary(fields);
 }
 

@@ -9,7 +9,7 @@ import type { Builder, Container } from './containers.js';
 import { builderOf, containerOf, kinds, noImmutable } from './containers.js';
 import { freeze, freezeContainer } from './freeze.js';
 import type { ImmutableCollection } from './immutable.js';
-import { DecodeError, pack, unpack } from './message-pack.js';
+import { DecodeError, packTemporary, unpack } from './message-pack.js';
 import { inThisRealm, isForeign } from './realms.js';
 import { refusal, sizeOfValue, validateValue } from './values.js';
 
@@ -90,7 +90,7 @@ class Path {
     }
     this.write();
     const parts = this.hasForeignDate ? inThisRealm(this.parts, Infinity) : this.parts;
-    const piece = new Uint8Array(pack(parts));
+    const piece = new Uint8Array(packTemporary(parts));
     this.parts = [];
     return piece;
   }

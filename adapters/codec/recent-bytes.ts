@@ -8,19 +8,20 @@
 import type { LogEntries } from '../../lib/entries.js';
 
 export interface RecentBytes {
-  /** Keeps the bytes of the commands, which `copyCommands` has returned. */
+  /** Keeps the bytes of the commands. They must not change afterwards. */
   add(entries: LogEntries, copies: readonly unknown[]): void;
 }
 
 /** Has the codecs of the stores that want the bytes. */
 export const recentBytes = /* @__PURE__ */ new WeakMap<object, RecentBytes>();
 
-/**
- * Copies the encoded commands in the result of `fieldsOfEntries`. A socket or a codec may use its
- * buffer again, and a codec may decode in place.
- */
-export function copyCommands(fields: readonly unknown[]): readonly unknown[] {
+/** The encoded commands in the result of `fieldsOfEntries`. */
+export function encodedCommands(fields: readonly unknown[]): readonly unknown[] {
   const column = fields.at(-1);
-  if (!Array.isArray(column)) return [];
-  return column.map((slot) => slot instanceof Uint8Array && new Uint8Array(slot));
+  return Array.isArray(column) ? column : [];
+}
+
+/** For received fields: a socket may use its buffer again. */
+export function copyCommands(fields: readonly unknown[]): readonly unknown[] {
+  return encodedCommands(fields).map((slot) => slot instanceof Uint8Array && new Uint8Array(slot));
 }

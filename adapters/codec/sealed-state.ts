@@ -9,16 +9,27 @@ export interface SealedState {
   readonly $sealedState: Uint8Array;
 }
 
-const seals = /* @__PURE__ */ shared('seals', new WeakMap<object, () => SealedState>());
+const seals = /* @__PURE__ */ shared('seals', new WeakMap<object, () => SealedState | undefined>());
+
+type Open = (sealed: SealedState) => unknown;
+
+const openers = /* @__PURE__ */ shared('sealOpeners', new WeakMap<object, Open>());
 
 /** The data itself stays as it is, because a codec or an adapter of the user may expect that. */
-export function offerSeal(data: object, seal: () => SealedState): void {
+export function offerSeal(data: object, seal: () => SealedState | undefined, open: Open): void {
   seals.set(data, seal);
+  openers.set(data, open);
 }
 
 /** Returns the sealed form of a snapshot's data if it has one, and else the data. */
 export function sealedIfOffered<S>(data: S): S {
   return (seals.get(data as object)?.() as S | undefined) ?? data;
+}
+
+/** A copy by way of the seal, for a store whose codec expects the collections. Null without one. */
+export function copyIfOffered<S>(data: S): S | null {
+  const sealed = seals.get(data as object)?.();
+  return sealed === undefined ? null : ((openers.get(data as object)?.(sealed) ?? sealed) as S);
 }
 
 export function isSealed(data: unknown): data is SealedState {

@@ -8,6 +8,7 @@
 import { crc32 } from './checksum.js';
 import { joinBytes } from './containers.js';
 import type { ImmutableCollection } from './immutable.js';
+import { isolated } from './isolation.js';
 import { encodePieces, PiecesDecoder } from './pieces.js';
 import { stateCodec } from './state-codec.js';
 import type { Codec } from './values.js';
@@ -174,7 +175,7 @@ const chunkBytes = 256 << 10;
 
 /** `S` is the data itself. The codec encodes it as a whole for each transfer to another node. */
 export function encodedSnapshots<S>(codec: Codec<S>): SnapshotStore<S> {
-  const states = stateCodec(codec);
+  const states = isolated(stateCodec(codec));
   const store: SnapshotStore<S> = {
     create: () => {
       const parts: Uint8Array[] = [];
@@ -190,7 +191,30 @@ export function encodedSnapshots<S>(codec: Codec<S>): SnapshotStore<S> {
     describe: (snapshot) => describeBytes(states.encode(snapshot)),
   };
   // `read` yields other pieces than were written, so `saveAndLoad` checks that it can load them.
-  return Object.defineProperty(store, '$joinsPieces', { value: true });
+  return Object.defineProperties(store, {
+    $joinsPieces: { value: true },
+    $outgoing: { value: (snapshot: S) => outgoingBytes(states.encode(snapshot)) },
+  });
+}
+
+/** A snapshot for one transfer: its pieces are those that its digest describes. */
+export interface OutgoingSnapshot {
+  readonly digest: string;
+  readonly bytes: number;
+  read(from: number): AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+}
+
+/** A store with a codec encodes the snapshot once, because each call may give other bytes. */
+export function outgoingOf<S>(store: SnapshotStore<S>, snapshot: S): OutgoingSnapshot {
+  const encoding = store as { $outgoing?(snapshot: S): OutgoingSnapshot | null };
+  const outgoing = encoding.$outgoing?.(snapshot);
+  if (outgoing) return outgoing;
+  const { digest, bytes } = store.describe(snapshot);
+  return { digest, bytes, read: (from) => store.read(snapshot, from) };
+}
+
+function outgoingBytes(bytes: Uint8Array): OutgoingSnapshot {
+  return { ...describeBytes(bytes), read: (from) => chunksOf(bytes, from) };
 }
 
 export function* chunksOf(bytes: Uint8Array, from = 0): Generator<Uint8Array> {
@@ -200,7 +224,12 @@ export function* chunksOf(bytes: Uint8Array, from = 0): Generator<Uint8Array> {
 }
 
 function describeBytes(bytes: Uint8Array): { digest: string; bytes: number } {
-  return { digest: `${bytes.length}-${crc32(bytes)}`, bytes: bytes.length };
+  return { digest: digestOfEncoded(bytes.length, crc32(bytes)), bytes: bytes.length };
+}
+
+/** The digest of `encodedSnapshots`, from the length and the CRC-32 of the joined pieces. */
+export function digestOfEncoded(length: number, checksum: number): string {
+  return `${length}-${checksum}`;
 }
 
 function collector<S>(

@@ -6,7 +6,8 @@
 import { joinBytes } from './containers.js';
 import { validateRestorable } from './freeze.js';
 import type { ImmutableCollection } from './immutable.js';
-import { DecodeError, pack, unpackList } from './message-pack.js';
+import { trusted } from './isolation.js';
+import { DecodeError, packTemporary, unpackList } from './message-pack.js';
 import type { PiecesOptions } from './pieces.js';
 import { encodePieces, PiecesDecoder } from './pieces.js';
 import type { SealedState } from './sealed-state.js';
@@ -44,7 +45,7 @@ export function stateCodec<S>(codec: Codec<S>): Codec<S> {
       return isSealed(sealed) ? sealed.$sealedState : encodeState(data, options);
     }
   };
-  return {
+  return trusted({
     encode: (data) => {
       const bytes = encodeAny(data);
       if (bytes.length > limit) throw new TypeError(tooLarge);
@@ -56,7 +57,7 @@ export function stateCodec<S>(codec: Codec<S>): Codec<S> {
       const isOpen = bytes[1] === 0;
       return (isOpen ? decodeState(bytes, options) : { $sealedState: new Uint8Array(bytes) }) as S;
     },
-  };
+  });
 }
 
 /** Throws a TypeError. */
@@ -75,7 +76,7 @@ function encodeState(state: unknown, options: PiecesOptions): Uint8Array {
     if (fault !== null) throw refusal(fault);
   };
   const pieces = [...encodePieces(state, { ...options, visit })];
-  return joinBytes([Uint8Array.of(marker, options.immutable ? 1 : 0), pack(pieces)]);
+  return joinBytes([Uint8Array.of(marker, options.immutable ? 1 : 0), packTemporary(pieces)]);
 }
 
 function decodeState(bytes: Uint8Array, options: PiecesOptions): unknown {

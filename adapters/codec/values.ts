@@ -4,16 +4,27 @@
  */
 import { detachTexts } from './detach-texts.js';
 import { heapBytesOf } from './heap-bytes.js';
+import { trusted } from './isolation.js';
 import { DecodeError, maxBigIntBytes, packTemporary, unpack } from './message-pack.js';
 import { inThisRealm, isRecord } from './realms.js';
 
 export { DecodeError } from './message-pack.js';
 
-/** Converts one type of value to bytes and back: a command, or the data of a snapshot. */
+/**
+ * Converts one type of value to bytes and back: a command, or the data of a snapshot. `decode` must
+ * undo `encode` on every node, also after a restart.
+ */
 export interface Codec<T> {
-  /** The same value gives the same bytes on every machine. May throw a TypeError. */
+  /**
+   * May reuse its buffer, and may give other bytes for an equal value, as encryption does. Only the
+   * key-value store needs equal bytes, for keys and for values that it compares. May throw a
+   * TypeError.
+   */
   encode(value: T): Uint8Array;
-  /** The value does not alias the bytes. Throws only a DecodeError. */
+  /**
+   * Gets bytes that it may change or keep. They are not a Buffer, even if `encode` returns one.
+   * Later calls must not change the value. Throws only a DecodeError.
+   */
   decode(bytes: Uint8Array): T;
   /**
    * Estimates the heap that the decoded value needs, in bytes, without decoding it. `replica()`
@@ -23,16 +34,16 @@ export interface Codec<T> {
 }
 
 /** For values that are bytes already. */
-export const byteCodec: Codec<Uint8Array> = {
+export const byteCodec: Codec<Uint8Array> = /* @__PURE__ */ trusted({
   encode: (value) => value,
   decode: (bytes) => new Uint8Array(bytes),
-};
+});
 
 const utf8 = new TextEncoder();
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** For strings, as UTF-8. Refuses a lone surrogate, which UTF-8 can't represent. */
-export const textCodec: Codec<string> = {
+export const textCodec: Codec<string> = /* @__PURE__ */ trusted({
   encode(value) {
     const fault = typeof value === 'string' ? validateValue(value, 0) : 'not a string';
     if (fault !== null) throw new TypeError(`a text can't be encoded: ${fault}`);
@@ -45,7 +56,7 @@ export const textCodec: Codec<string> = {
       throw new DecodeError('invalid UTF-8', { cause });
     }
   },
-};
+});
 
 const valueCodecs = new WeakSet();
 
@@ -84,7 +95,7 @@ export function valueCodec<T>(options: ValueCodecOptions = {}): Codec<T> {
     },
     heapBytes: (bytes) => heapBytesOf(bytes, { depth }),
   };
-  valueCodecs.add(codec);
+  valueCodecs.add(trusted(codec));
   return Object.defineProperty(codec, '$options', { value: { ...options } });
 }
 

@@ -4,6 +4,7 @@ import { catchError, defer, EMPTY, expand, last, map, takeUntil } from 'rxjs';
 import { maxDelayMs } from '../clock/turn-scheduler.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { converting, observablePromise, promiseOf } from '../clock/virtual-time.js';
+import { isolated } from '../codec/isolation.js';
 import { textCodec } from '../codec/values.js';
 import { errorMessage, LeaseEnded, NotApplied, OutcomeUnknown } from '../errors.js';
 import { atTheCall } from '../state-machine/at-the-call.js';
@@ -56,10 +57,10 @@ export function storeMethods<Key, Value>(
   isText = false,
 ): KeyValueStore<Key, Value> {
   type Store = KeyValueStore<Key, Value>;
-  const codecs = { keys: keys ?? textCodec, values: values ?? textCodec } as KeyValueCodecs<
-    Key,
-    Value
-  >;
+  const codecs = {
+    keys: keys ? isolated(keys) : textCodec,
+    values: values ? isolated(values) : textCodec,
+  } as KeyValueCodecs<Key, Value>;
   const { scheduler, closed$, close } = transport;
   const warn = warnOnce(onWarning);
   const typed = new TypedTransactions(codecs, isText, warn);

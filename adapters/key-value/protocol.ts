@@ -3,7 +3,7 @@
  * protocol, with keys and values in them.
  */
 import type { LogIndex } from '../../lib/position.js';
-import { DecodeError, pack, unpackList } from '../codec/message-pack.js';
+import { DecodeError, packTemporary, unpackList } from '../codec/message-pack.js';
 import type { RequestId } from '../replica/requests/command-log.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
 import type { Failure } from '../rpc/protocol.js';
@@ -188,7 +188,7 @@ function decodeReply(reply: Uint8Array): StoreAnswer {
 }
 
 function encodeWatch({ key, isPrefix, from, offset }: WatchRequest): Uint8Array {
-  return new Uint8Array(pack([key, isPrefix, from, ...(offset ? [offset] : [])]));
+  return new Uint8Array(packTemporary([key, isPrefix, from, ...(offset ? [offset] : [])]));
 }
 
 /** Throws a DecodeError. */
@@ -209,7 +209,7 @@ export function encodeWatchAnswer(answer: WatchAnswer): Uint8Array {
   if (type === 'current') fields.push(answer.isLast);
   const changes = type === 'changes' ? answer.changes : type === 'current' ? answer.values : [];
   for (const { key, value } of changes) fields.push(key, value);
-  return new Uint8Array(pack(fields));
+  return new Uint8Array(packTemporary(fields));
 }
 
 /** Throws a DecodeError. */

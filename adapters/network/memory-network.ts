@@ -26,7 +26,7 @@ import type { NetworkInput } from '../../lib/input.js';
 import type { NodeId } from '../../lib/position.js';
 import { dropAfterDiagram } from '../clock/diagram-end.js';
 import { classLostInClone } from '../codec/lost-class.js';
-import { sealedIfOffered } from '../codec/sealed-state.js';
+import { copyIfOffered } from '../codec/sealed-state.js';
 import { type InstallSnapshot, transfers } from './network.js';
 
 /** What one node sends to another, as the input that the receiver will get. */
@@ -156,11 +156,12 @@ function cloneSnapshot<C, S>(
 ): Packet<C, S> {
   const { input } = packet;
   if (input.type !== 'snapshotReceived') return structuredClone(packet);
-  const snapshot = { ...input.snapshot, data: sealedIfOffered(input.snapshot.data) };
-  const clone = structuredClone({ ...packet, input: { ...input, snapshot } });
-  const lost = classLostInClone(snapshot.data, clone.input.snapshot.data);
+  const { data, ...head } = input.snapshot;
+  const sealedCopy = copyIfOffered(data);
+  const snapshot = { ...structuredClone(head), data: sealedCopy ?? structuredClone(data) };
+  const lost = sealedCopy === null ? classLostInClone(data, snapshot.data) : null;
   if (lost !== null) onLostClass(lost);
-  return clone;
+  return { ...packet, input: { ...input, snapshot } };
 }
 
 function packetOf<C, S>(from: NodeId, to: NodeId, input: Packet<C, S>['input']): Packet<C, S> {

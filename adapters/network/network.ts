@@ -20,6 +20,7 @@ import type { Message } from '../../lib/message.js';
 import type { NodeId, Term } from '../../lib/position.js';
 import type { Codec } from '../codec/values.js';
 import { framesOf } from '../codec/messages.js';
+import type { LastingFaults } from './lasting-faults.js';
 
 /** The connections of a node, for one subscription of its network. */
 export interface Transport<C, S> {
@@ -42,15 +43,17 @@ export function networkOperator<C, S>(
     readonly codec: Codec<Message<C>>;
     readonly maxFrameBytes: number;
     readonly onEvent: ((event: NetworkEvent) => void) | undefined;
+    readonly faults: LastingFaults;
   },
   open: (report: (event: NetworkEvent) => void) => Transport<C, S>,
 ): OperatorFunction<NetworkAction<C, S>, NetworkInput<C, S>> {
-  const { codec, maxFrameBytes, onEvent } = options;
+  const { codec, maxFrameBytes, onEvent, faults } = options;
   return (action$) =>
     new Observable((subscriber) => {
       const fail = (error: unknown): void => subscriber.error(error);
       const transport = open((event) => {
         try {
+          faults.onEvent(event);
           onEvent?.(event);
         } catch (error) {
           fail(error);
@@ -67,7 +70,10 @@ export function networkOperator<C, S>(
       );
       subscriber.add(
         merge(sent$, transport.input$).subscribe({
-          next: (input) => subscriber.next(input),
+          next: (input) => {
+            if (input.type === 'received') faults.onReceived(input.message);
+            subscriber.next(input);
+          },
           error: fail,
         }),
       );
@@ -75,6 +81,7 @@ export function networkOperator<C, S>(
         term$.next(action.type === 'installSnapshot' ? action.term : action.message.term);
         if (action.type === 'installSnapshot') return install$.next(action);
         const to = action.type === 'sendMessage' ? [action.to] : action.to;
+        faults.onSent(to, action.message);
         // A broadcast is encoded once.
         for (const bytes of framesOf(action.message, codec, maxFrameBytes)) {
           transport.send(to, bytes, action.message);

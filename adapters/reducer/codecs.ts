@@ -1,4 +1,5 @@
 /** The codecs that nodes, clients and observers of a reducer share. */
+import { isolated } from '../codec/isolation.js';
 import type { Codec } from '../codec/values.js';
 import { valueCodec } from '../codec/values.js';
 
@@ -13,5 +14,6 @@ export interface ReplicaCodecs<Command, Result> {
 export function codecsOf<Command, Result>(
   codecs: Partial<ReplicaCodecs<Command, Result>> = {},
 ): ReplicaCodecs<Command, Result> {
-  return { commands: valueCodec(), results: valueCodec(), ...codecs };
+  const all = { commands: valueCodec<Command>(), results: valueCodec<Result>(), ...codecs };
+  return { ...all, commands: isolated(all.commands), results: isolated(all.results) };
 }

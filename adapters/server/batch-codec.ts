@@ -1,3 +1,4 @@
+import { trusted } from '../codec/isolation.js';
 import type { Codec } from '../codec/values.js';
 import { unpackBatch } from '../replica/requests/command-log.js';
 
@@ -5,11 +6,11 @@ import { unpackBatch } from '../replica/requests/command-log.js';
  * The batches between nodes. Refuses an invalid batch before it is stored, where it would end the
  * node at every start.
  */
-export const batchCodec: Codec<Uint8Array> = {
+export const batchCodec: Codec<Uint8Array> = trusted({
   encode: (batch) => batch,
   decode: (bytes) => {
     unpackBatch(bytes);
     // Copy unless the batch is most of its frame: a view keeps the whole frame in memory.
     return bytes.length > 0.9 * bytes.buffer.byteLength ? bytes : new Uint8Array(bytes);
   },
-};
+});

@@ -7,7 +7,7 @@ import type { Observable } from 'rxjs';
 import { first, interval, merge, mergeMap, Subject, switchMap, take } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
 import type { NodeId } from '../../lib/position.js';
-import type { Codec } from '../codec/values.js';
+import { trusted } from '../codec/isolation.js';
 import { initialVotersOf, maxNameLength } from '../network/network.js';
 import { acceptPeers, websocketNetwork } from '../network/websocket/websocket-network.js';
 import type { AddressBook } from '../replica/duties/address-book.js';
@@ -277,12 +277,12 @@ export class HostedNode implements StartedNode {
   private async openStore(): Promise<DiskStore<Batch>> {
     const { id, folder, listen: address, initialVoters, addressOf, trace, onEvent } = this.options;
     const { cluster } = this.others;
-    const commands: Codec<Batch> = {
+    const commands = trusted<Batch>({
       encode: (batch) => batch as Bytes,
       // Keep the batches that may contain addresses: the node reads them at its start.
       decode: (batch) =>
         mayHaveAddresses(batch) ? new Uint8Array(batch) : placeholderOf(batch, !!trace),
-    };
+    });
     await completeRecovery({ folder, cluster, id }, this.machine);
     const store = await diskStore({ folder, cluster, node: id, commands });
     const { recovered } = store;

@@ -16,7 +16,7 @@ export function atTheCall(
   return (name, build) => {
     const first = outcomeOf(build);
     return () => {
-      if (!warned.has(name) && !isSame(first.request, outcomeOf(build).request)) {
+      if (!warned.has(name) && hasChanged(first.request, build)) {
         warned.add(name);
         warn(changedArguments(name));
       }
@@ -24,6 +24,12 @@ export function atTheCall(
       return first.request;
     };
   };
+}
+
+/** A codec that encrypts gives other bytes each time, so a difference must be repeatable. */
+function hasChanged(first: unknown, build: () => unknown): boolean {
+  const { request } = outcomeOf(build);
+  return !isSame(first, request) && isSame(request, outcomeOf(build).request);
 }
 
 function outcomeOf<T>(build: () => T): { request: T } | { request?: never; error: unknown } {

@@ -91,7 +91,8 @@ export interface StateMachineOptions<
    * `pack` throws, only the commands that can't be packed reject, with `NotApplied`. If `unpack`
    * throws, the node ends, because other nodes may have applied the entry. Default: the list of
    * commands itself. Then commands must be plain values that `valueCodec` supports, at most 48
-   * levels deep including the list.
+   * levels deep including the list. A Buffer in them gets a warning, because most codecs give the
+   * other nodes a Uint8Array instead.
    */
   readonly pack?: (commands: readonly Command[]) => Batch;
   readonly unpack?: (batch: Batch) => readonly Command[];
@@ -109,7 +110,8 @@ export interface StateMachineOptions<
   readonly copyCommands?: boolean;
   /**
    * Convert the state into the data of a snapshot, and back. Give both or none. Later commands must
-   * not change the data. Commands are applied while `save` works; they wait while `load` does.
+   * not change the data. Commands are applied while `save` works; they wait while `load` does. The
+   * data may have the ordered collections of `immutable` if `initialState` has one too.
    *
    * If `save` gives undefined, no snapshot is taken and the log is kept. The same holds, with a
    * warning, if a codec of rxraft refuses the state, or if `save` throws as other encoders do: at

@@ -2,9 +2,11 @@
 import { filter, take } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
 import type { ImmutableCollection } from '../codec/immutable.js';
-import { findImmutable } from '../codec/immutable.js';
+import { findImmutable, immutableIn } from '../codec/immutable.js';
+import { copyIfBytes } from '../codec/isolation.js';
 import { classWithMethods } from '../codec/lost-class.js';
 import { isPromise, isRecord } from '../codec/realms.js';
+import type { SealedState } from '../codec/sealed-state.js';
 import { isSealed, offerSeal } from '../codec/sealed-state.js';
 import { inPieces, isSnapshotFile, storeOfSaveAndLoad } from '../codec/snapshot-store.js';
 import { seal, unseal } from '../codec/state-codec.js';
@@ -37,11 +39,11 @@ export function withSnapshotData<State, Command, Result, Batch, Data>(
   settings: StateMachineSettings<State, Command, Result, Batch, Data>,
 ): StateMachine<State, Command, Result, Batch, Data> {
   const store = storeOfSaveAndLoad<Data>(options.save, options.load);
-  if (options.save && !store) return withOwnData(settings);
   const { initialState } = settings;
   let search: { readonly found: ImmutableCollection | null } | undefined;
   const immutable = (): ImmutableCollection | null =>
     (search ??= { found: immutableIn(initialState) }).found;
+  if (options.save && !store) return withOwnData(settings, immutable);
   const watch = new MutationWatch();
   /** The newest snapshot has objects of the state itself. */
   let isShared = false;
@@ -66,13 +68,13 @@ export function withSnapshotData<State, Command, Result, Batch, Data>(
   // The casts match the default of the type parameter: Data is the state.
   const save: typeof settings.save = (live) => {
     const state = detached(live);
-    return pieces ? pieces.save(state) : (sealable(state, immutable()) as Data);
+    return pieces ? pieces.save(state) : (offerSealOf(state, immutable(), seal) as unknown as Data);
   };
   const load: typeof settings.load = (data) => {
     // A folder may still have the state itself, from the time before `saveAndLoad`.
     const isState = store?.createForDigest !== undefined && !isSnapshotFile(data);
     if (pieces && !isState) return pieces.load(data);
-    return detached(stateOf(data, initialState, immutable()) as State);
+    return detached(stateOf(opened(data, immutable), initialState) as State);
   };
   const machine = stateMachineOf({ ...settings, save, load });
   machine.state$.subscribe((state) => {
@@ -85,16 +87,29 @@ export function withSnapshotData<State, Command, Result, Batch, Data>(
   return machine;
 }
 
-/** With the user's `save` and `load`, the state may change in place, but their data must not. */
+/**
+ * With the user's `save` and `load`, the state may change in place, but their data must not. They
+ * may be those of a codec that reuses its buffer or decodes in place, so bytes are copied.
+ */
 function withOwnData<State, Command, Result, Batch, Data>(
   settings: StateMachineSettings<State, Command, Result, Batch, Data>,
+  immutable: () => ImmutableCollection | null,
 ): StateMachine<State, Command, Result, Batch, Data> {
   const watch = new MutationWatch();
   const record = (data: unknown): void => watch.onSnapshot(data, sample);
+  const onSaved = (saved: Data | undefined): Data | undefined => {
+    const data = copyIfBytes(saved);
+    record(data);
+    offerSealOf(data, immutable(), sealIfNeeded);
+    return data;
+  };
   const machine = stateMachineOf<State, Command, Result, Batch, Data>({
     ...settings,
-    save: (state) => tapResult(settings.save(state), record),
-    load: (data) => tapResult(settings.load(data), () => record(data)),
+    save: (state) => mapResult(settings.save(state), onSaved),
+    load: (data) => {
+      const saved = opened(data, immutable) as Data;
+      return mapResult(settings.load(copyIfBytes(saved)), (state) => (record(data), state));
+    },
   });
   const hasChanged = (): boolean => {
     watch.compareSome();
@@ -105,23 +120,45 @@ function withOwnData<State, Command, Result, Batch, Data>(
 }
 
 /** Adds no microtask to a promise or another thenable. Its user must call only `then`, once. */
-function tapResult<T>(result: T | Promise<T>, onValue: (value: T) => void): T | Promise<T> {
-  if (!isPromise(result)) {
-    onValue(result);
-    return result;
-  }
+function mapResult<T>(result: T | Promise<T>, convert: (value: T) => T): T | Promise<T> {
+  if (!isPromise(result)) return convert(result);
   const then = (use: (value: T) => void, fail: (error: unknown) => void): unknown =>
-    result.then((value) => (onValue(value), use(value)), fail);
+    result.then((value) => use(convert(value)), fail);
   return { then } as Promise<T>;
 }
 
-function sealable(data: unknown, immutable: ImmutableCollection | null): unknown {
-  if (immutable !== null && isObject(data)) offerSeal(data, () => seal(data, immutable));
+/** Returns the data. A copy that is opened from its seal gets the same offer. */
+function offerSealOf<T>(data: T, immutable: ImmutableCollection | null, sealOf: SealOf): T {
+  if (immutable === null || !isObject(data)) return data;
+  offerSeal(
+    data,
+    () => sealOf(data, immutable),
+    (sealed) => offerSealOf(unseal(sealed, immutable), immutable, sealOf),
+  );
   return data;
 }
 
-function stateOf(data: unknown, initial: unknown, immutable: ImmutableCollection | null): unknown {
-  if (isSealed(data)) return unseal(data, immutable);
+type SealOf = (data: unknown, immutable: ImmutableCollection) => SealedState | undefined;
+
+/** The data of the user's `save` may have no collection, or values that only its codec takes. */
+const sealIfNeeded: SealOf = (data, immutable) => {
+  try {
+    return findImmutable(data) === null ? undefined : seal(data, immutable);
+  } catch {
+    return undefined;
+  }
+};
+
+/** Throws a DecodeError or a ConfigError. */
+function opened(data: unknown, immutable: () => ImmutableCollection | null): unknown {
+  if (isSealed(data)) return unseal(data, immutable());
+  if (!isObject(data) || !Object.hasOwn(data, '$sealedState')) return data;
+  const hint =
+    'another codec has changed what valueCodec has encoded: give each store and network the same one';
+  throw new ConfigError('snapshots', hint);
+}
+
+function stateOf(data: unknown, initial: unknown): unknown {
   if (isSnapshotFile(data) && !('digest' in Object(initial))) {
     const hint = 'the snapshot is a file: keep the save and load that wrote it, as of saveAndLoad';
     throw new ConfigError('load', hint);
@@ -134,15 +171,6 @@ function stateOf(data: unknown, initial: unknown, immutable: ImmutableCollection
     );
   }
   return data;
-}
-
-function immutableIn(initialState: unknown): ImmutableCollection | null {
-  try {
-    return findImmutable(initialState);
-  } catch {
-    // It is circular, or has a collection without an order. The codec refuses both.
-    return null;
-  }
 }
 
 /** The name of a class near the root that `structuredClone` in an adapter has stripped, or null. */

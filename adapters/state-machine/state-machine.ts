@@ -7,6 +7,7 @@ import type { StateMachineAction } from '../../lib/action.js';
 import type { ClusterConfig } from '../../lib/cluster-config.js';
 import type { StateMachineInput } from '../../lib/input.js';
 import type { LogIndex, LogPosition, NodeId } from '../../lib/position.js';
+import { withGuardedBatches } from './batches.js';
 import type { Returning, StateMachineOptions } from './options.js';
 import { stateMachineSettings } from './options.js';
 import type { Requests } from './requests.js';
@@ -185,5 +186,5 @@ export function stateMachine<
   const settings = stateMachineSettings<State, Command, Result | Returned['result'], Batch, Data>(
     options,
   );
-  return withSnapshotData(options, settings);
+  return withSnapshotData(options, withGuardedBatches(options, settings));
 }

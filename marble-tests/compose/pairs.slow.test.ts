@@ -3,13 +3,18 @@
  * snapshot, so the late node needs that snapshot. The state has a Set, which is no plain value.
  */
 import { firstValueFrom, ReplaySubject, share } from 'rxjs';
+import type { TestContext } from 'vitest';
 import { describe, it } from 'vitest';
 import { room } from '../../adapters/room/room.js';
-import type { Open } from './parts.js';
+import { worst } from '../codec/awkward.js';
+import { inCampaign } from '../search.js';
+import type { Connect, Open } from './parts.js';
 import { composable } from './parts.js';
 import { range, Trio } from './trio.js';
 
 const { stores, networks, channels } = await composable('pairs');
+const oddCodec = worst();
+const odd = await composable('awkward-pairs', () => oddCodec);
 
 type State = { readonly seen: ReadonlySet<number> };
 const program = {
@@ -21,34 +26,41 @@ const program = {
 };
 const after = (count: number): State => ({ seen: new Set(range(0, count)) });
 
+async function expectLateNode(
+  host: 'loop' | 'customReplica',
+  newPlace: () => Open,
+  newNetwork: () => Promise<Connect>,
+  { expect, onTestFinished }: TestContext,
+) {
+  const trio = new Trio(
+    host,
+    () => newPlace(),
+    await newNetwork(),
+    () => program,
+    onTestFinished,
+  );
+  await trio.start('a', 'b');
+  await trio.dispatch(range(0, 12));
+  await trio.stop('a', 'b');
+  await trio.start('a', 'b');
+  await trio.dispatch([12]);
+  await trio.start('c');
+  await expect.poll(() => trio.states()).toEqual([after(13), after(13), after(13)]);
+  expect(trio.installed).toContain('c');
+
+  await trio.stop('a', 'b', 'c');
+  await trio.start('c');
+  await expect.poll(() => trio.states()[0]?.seen.size).toBeGreaterThan(0);
+  await trio.start('a');
+  await trio.dispatch([13]);
+  await expect.poll(() => trio.states()).toEqual([after(14), after(14)]);
+}
+
 describe.concurrent.each(Object.entries(stores))('%s', (_, newPlace) => {
   describe.concurrent.each(Object.entries(networks))('on %s', (_, newNetwork) => {
     it.concurrent.for(['loop', 'customReplica'] as const)(
       'in a %s: a late node gets a snapshot, and restarts from it',
-      async (host, { expect, onTestFinished }) => {
-        const trio = new Trio(
-          host,
-          () => newPlace(),
-          await newNetwork(),
-          () => program,
-          onTestFinished,
-        );
-        await trio.start('a', 'b');
-        await trio.dispatch(range(0, 12));
-        await trio.stop('a', 'b');
-        await trio.start('a', 'b');
-        await trio.dispatch([12]);
-        await trio.start('c');
-        await expect.poll(() => trio.states()).toEqual([after(13), after(13), after(13)]);
-        expect(trio.installed).toContain('c');
-
-        await trio.stop('a', 'b', 'c');
-        await trio.start('c');
-        await expect.poll(() => trio.states()[0]?.seen.size).toBeGreaterThan(0);
-        await trio.start('a');
-        await trio.dispatch([13]);
-        await expect.poll(() => trio.states()).toEqual([after(14), after(14)]);
-      },
+      (host, context) => expectLateNode(host, newPlace, newNetwork, context),
     );
   });
 
@@ -93,3 +105,21 @@ describe.concurrent.each(Object.entries(stores))('%s', (_, newPlace) => {
     },
   );
 });
+
+/** The parts of the guide, and a `diskStore` without a codec, always use `valueCodec`. */
+describe.concurrent.each(['memoryStore', 'diskStore', 'indexedDbStore', 'levelStore'] as const)(
+  '%s with an awkward codec',
+  (store) => {
+    describe.concurrent.each([
+      'memoryNetwork',
+      'rxjs/webSocket',
+      'broadcastChannel',
+      'websocketNetwork',
+    ] as const)('on %s', (network) => {
+      it.concurrent.for(['loop', ...inCampaign('customReplica' as const)] as const)(
+        'in a %s: a late node gets a snapshot, and restarts from it',
+        (host, context) => expectLateNode(host, odd.stores[store], odd.networks[network], context),
+      );
+    });
+  },
+);

@@ -11,6 +11,7 @@ import { firstValueFrom, share, Subject } from 'rxjs';
 import { webSocket } from 'rxjs/webSocket';
 import { afterAll, vi } from 'vitest';
 import { WebSocket } from 'ws';
+import type { Codec } from '../../adapters/codec/values.js';
 import { valueCodec } from '../../adapters/codec/values.js';
 import { levelStore } from '../../adapters/compat/paths/level-store.js';
 import type { PeerChannel } from '../../adapters/network/channel/channel-network.js';
@@ -38,10 +39,11 @@ export type AnyStore = Store<never, never> & { readonly snapshots?: SnapshotStor
 export type Open = () => Promise<AnyStore>;
 export type Connect = (id: string, store: AnyStore) => Adapters<never, never>['network'];
 
-const codecs = { cluster: 'c', commands: valueCodec<never>(), snapshots: valueCodec<never>() };
+const values = valueCodec<never>();
 
-/** Call it at the top of a test file. */
-export async function composable(name: string) {
+/** Call it at the top of a test file. Our stores and networks get `codecOf()` when they open. */
+export async function composable(name: string, codecOf = (): Codec<never> => values) {
+  const codecs = () => ({ cluster: 'c', commands: codecOf(), snapshots: codecOf() });
   Object.assign(globalThis, await import('fake-indexeddb'));
   vi.stubGlobal('navigator', { locks: fakeLocks() });
   const base = mkdtempSync(join(tmpdir(), 'rxraft-'));
@@ -61,7 +63,7 @@ export async function composable(name: string) {
     await fromGuide<(id: string, bus$: unknown) => ReturnType<Connect>>('busNetwork');
   let places = 0;
   const newPlace = (): string => join(base, `${(places += 1)}`);
-  const owner = { ...codecs, node: 'n' };
+  const owner = () => ({ ...codecs(), node: 'n' });
 
   /** Each call makes a new place, and returns the function that opens it. */
   const stores = {
@@ -72,20 +74,20 @@ export async function composable(name: string) {
     diskStore:
       (folder = newPlace()): Open =>
       () =>
-        diskStore({ ...owner, folder }),
+        diskStore({ ...owner(), folder }),
     // The types refuse this, but JavaScript does not.
     'diskStore without a codec':
       (folder = newPlace()): Open =>
       () =>
-        diskStore({ ...owner, snapshots: undefined as never, folder }),
+        diskStore({ ...owner(), snapshots: undefined as never, folder }),
     indexedDbStore:
       (database = newPlace()): Open =>
       () =>
-        indexedDbStore({ ...owner, database }),
+        indexedDbStore({ ...owner(), database }),
     levelStore:
       (folder = newPlace()): Open =>
       () =>
-        levelStore({ ...owner, folder }),
+        levelStore({ ...owner(), folder }),
     "the guide's store":
       (path = newPlace()): Open =>
       () =>
@@ -109,7 +111,7 @@ export async function composable(name: string) {
   const over =
     (make: () => Promise<() => Observable<PeerChannel>>) => async (): Promise<Connect> => {
       const open = await make();
-      return (id) => channelNetwork({ ...codecs, id, channels: open() });
+      return (id) => channelNetwork({ ...codecs(), id, channels: open() });
     };
 
   /** Each call makes a new network for the nodes a, b and c. */
@@ -128,9 +130,9 @@ export async function composable(name: string) {
       closings.push(() => servers.forEach((server) => server.close()));
       const peers = (id: string) =>
         `127.0.0.1:${(servers.get(id)?.address() as AddressInfo | null)?.port}`;
-      return (id, { snapshots = codecs.snapshots }) =>
+      return (id, { snapshots = codecOf() }) =>
         websocketNetwork({
-          ...codecs,
+          ...codecs(),
           id,
           peers,
           snapshots,

@@ -11,31 +11,31 @@ import type { AnyStore, Connect, Open } from './parts.js';
 
 export type Id = 'a' | 'b' | 'c';
 
-export type Program<State> = (
+export type Program<State, Command = number> = (
   store: AnyStore,
-) => StateMachineOptions<State, number, null, never, never>;
+) => StateMachineOptions<State, Command, null, never, never>;
 
-interface Running<State> {
+interface Running<State, Command> {
   readonly state: () => State;
-  readonly dispatch: (command: number) => Promise<unknown>;
+  readonly dispatch: (command: Command) => Promise<unknown>;
   readonly stop: () => Promise<unknown>;
 }
 
 const initialVoters = ['a', 'b', 'c'];
 const times = { electionTimeoutMs: { minimum: 150, jitter: 150 }, heartbeatMs: 50 };
 
-export class Trio<State> {
+export class Trio<State, Command = number> {
   /** The nodes that a snapshot has reached over the network. */
   readonly installed = new Set<Id>();
   readonly errors: unknown[] = [];
-  private readonly running = new Map<Id, Running<State>>();
+  private readonly running = new Map<Id, Running<State, Command>>();
   private readonly places: Record<Id, Open>;
 
   constructor(
     private readonly host: 'loop' | 'customReplica',
     newPlace: () => Open,
     private readonly connect: Connect,
-    private readonly program: Program<State>,
+    private readonly program: Program<State, Command>,
     /** A concurrent test passes its own. */
     onFinished = onTestFinished,
   ) {
@@ -53,7 +53,7 @@ export class Trio<State> {
   }
 
   /** Has each command applied at least once, by the node that leads. */
-  async dispatch(commands: readonly number[]): Promise<void> {
+  async dispatch(commands: readonly Command[]): Promise<void> {
     for (const command of commands) {
       const tries = () =>
         Promise.any([...this.running.values()].map((node) => node.dispatch(command)));
@@ -86,7 +86,7 @@ export class Trio<State> {
     if (this.errors.length > 0) throw this.errors[0];
   }
 
-  private run(id: Id, store: AnyStore): Running<State> {
+  private run(id: Id, store: AnyStore): Running<State, Command> {
     const error = (cause: unknown) => this.errors.push(cause);
     const network = pipe(
       this.connect(id, store),

@@ -47,6 +47,8 @@ function ownSockets(server: Server): Sockets {
 const onAcceptPeers: [string, Sharing][] = [
   ['one acceptPeers', (server) => same(acceptPeers(server))],
   ['an acceptPeers each', (server) => () => acceptPeers(server)],
+];
+const onOwnStream: [string, Sharing][] = [
   [
     'an acceptPeers each, behind tap, filter and map',
     (server) => () =>
@@ -56,8 +58,6 @@ const onAcceptPeers: [string, Sharing][] = [
         map((opened) => ({ ...opened })),
       ),
   ],
-];
-const onOwnStream: [string, Sharing][] = [
   ['acceptPeers behind share', (server) => same(acceptPeers(server).pipe(share()))],
   ['a Subject of the user', (server) => same(ownSockets(server))],
 ];
@@ -288,6 +288,20 @@ describe('as in 0.6,', () => {
       await expectToReach(client, inputs);
       expect(errors).toEqual([]);
     }
+  });
+
+  it('a filter can keep two groups of one name apart', async () => {
+    const { servers, server } = await site();
+    const socket$ = acceptPeers(server);
+    const groups = ['one', 'other'].map((host) => {
+      const sockets = socket$.pipe(filter(({ request }) => request.headers.host === host));
+      return [host, new Node(servers, 'a', { sockets })] as const;
+    });
+    for (const [host, { inputs }] of groups) {
+      await expectToReach(new Client(servers, helloTo('ours'), { headers: { host } }), inputs);
+    }
+    await nextTurn();
+    for (const [, { inputs, errors }] of groups) expect([inputs.length, errors]).toEqual([1, []]);
   });
 
   it('two subscribers of one network both get its messages', async () => {

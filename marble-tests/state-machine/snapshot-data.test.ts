@@ -1,7 +1,8 @@
 /** The data of a snapshot: what `save` and `load` do by default, and when they fail. */
-import { List, Range, Record as RecordOf } from 'immutable';
+import { List, OrderedMap, Range, Record as RecordOf } from 'immutable';
 import { of, Subject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { stateCodec } from '../../adapters/codec/state-codec.js';
 import { byteCodec, valueCodec } from '../../adapters/codec/values.js';
 import { copyState } from '../../adapters/state-machine/copy-state.js';
 import type { StateMachineOptions } from '../../adapters/state-machine/state-machine.js';
@@ -382,4 +383,57 @@ it('the default load takes a state that only looks like the name of a file', () 
   });
   restore(upload);
   expect(machine.state).toBe(upload);
+});
+
+describe('an own load', () => {
+  const initialState = { lots: OrderedMap<number, number>() };
+  type Lots = typeof initialState;
+  const reducer = ({ lots }: Lots, lot: number) => ({
+    state: { lots: lots.set(lot, 0) },
+    result: null,
+  });
+  const states = stateCodec(valueCodec<unknown>());
+  const withFee = () =>
+    run<Lots, unknown>({
+      reducer,
+      initialState,
+      save: (state) => state,
+      load: (saved) => ({ fee: 1, ...(saved as Lots) }),
+    });
+  const stored = () => {
+    const { machine, apply, snapshots } = run({ reducer, initialState });
+    apply(7);
+    machine.takeSnapshot();
+    return states.decode(states.encode(snapshots[0]));
+  };
+
+  it('gets the collections of a snapshot that the default save has made', () => {
+    const { machine, restore } = withFee();
+    restore(stored());
+    expect(machine.state).toEqual({ fee: 1, lots: OrderedMap([[7, 0]]) });
+  });
+
+  it('gets no snapshot that another codec has changed', () => {
+    const { machine, restore, errors } = withFee();
+    restore(JSON.parse(JSON.stringify(stored())));
+    expect([machine.state, String(errors)]).toEqual([
+      initialState,
+      expect.stringContaining('the same one'),
+    ]);
+  });
+
+  it('gets plain data as it is, and its snapshots keep their bytes', () => {
+    const load = vi.fn((pairs: [number, number][]) => ({ lots: OrderedMap(pairs) }));
+    const { machine, apply, restore, snapshots } = run({
+      reducer,
+      initialState,
+      save: ({ lots }) => [...lots],
+      load,
+    });
+    apply(7);
+    machine.takeSnapshot();
+    restore(snapshots[0] ?? []);
+    expect(load.mock.calls[0]?.[0]).toBe(snapshots[0]);
+    expect(states.encode(snapshots[0])).toEqual(valueCodec().encode([[7, 0]]));
+  });
 });

@@ -11,6 +11,7 @@ import type { NetworkAction } from '../../../lib/action.js';
 import type { NetworkInput } from '../../../lib/input.js';
 import type { NodeId } from '../../../lib/position.js';
 import { messageCodec } from '../../codec/messages.js';
+import { LastingFaults } from '../lasting-faults.js';
 import { networkOperator } from '../network.js';
 import { listen } from './incoming.js';
 import type { Channel, ChannelNetworkOptions, PeerChannel } from './options.js';
@@ -66,14 +67,15 @@ export function channelNetwork<C, S>(options: ChannelNetworkOptions<C, S>): Chan
   const { commands, maxFrameBytes } = settings;
   const codec = messageCodec(commands);
   const streams = new ChannelStreams();
+  const faults = new LastingFaults(settings, silenceCauses);
   const network = networkOperator<C, S>(
-    { codec, maxFrameBytes, onEvent: options.onEvent },
+    { codec, maxFrameBytes, onEvent: options.onEvent, faults },
     (report) => {
       const sender = new PacedSender(settings, report, codec);
       const detach = streams.attach(sender);
       return {
         send: (to, bytes, message) => sender.sendMessage(to, bytes, message),
-        transfer: (install) => transferSnapshot(install, sender, settings, report),
+        transfer: (install) => transferSnapshot(install, sender, settings, report, faults),
         input$: listen(sender, streams, settings, report),
         close: () => {
           detach();
@@ -84,6 +86,11 @@ export function channelNetwork<C, S>(options: ChannelNetworkOptions<C, S>): Chan
   );
   return Object.assign(network, { streams });
 }
+
+const silenceCauses =
+  'Check that they and the relay run, with the same URL and cluster. Give subjectChannel the ' +
+  "socket itself: the result of a WebSocketSubject's pipe sends nothing, and a socket with a " +
+  "second subscriber can't reconnect";
 
 /**
  * A BroadcastChannel of this name, which connects all tabs and workers of the origin. Each

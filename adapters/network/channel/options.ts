@@ -1,7 +1,6 @@
 /** The options of the network over channels, and their defaults. */
 import type { Observable, SchedulerLike } from 'rxjs';
 import { asyncScheduler } from 'rxjs';
-import { ConfigError } from '../../../lib/config.js';
 import type { NodeId } from '../../../lib/position.js';
 import type { Codec } from '../../codec/values.js';
 import { crc32 } from '../../codec/checksum.js';
@@ -48,7 +47,10 @@ export interface ChannelNetworkOptions<C, S> {
   readonly commands: Codec<C>;
   /** Encodes the data of a snapshot. Give the store the same codec. */
   readonly snapshots: Codec<S>;
-  /** Called for each event of channels and frames. If it throws, the network errors. */
+  /**
+   * Called for each event of channels and frames. If it throws, the network errors. Default: a
+   * warning on the console for a fault that lasts, such as ten seconds without any answer.
+   */
   readonly onEvent?: (event: NetworkEvent) => void;
   /** The largest message that is sent or received, in bytes. Default 16 MiB. */
   readonly maxFrameBytes?: number;
@@ -90,15 +92,9 @@ export type ChannelSettings<C, S> = Required<
 export function channelSettingsOf<C, S>(
   options: ChannelNetworkOptions<C, S>,
 ): ChannelSettings<C, S> {
-  if ('describe' in Object(options.snapshots) && !('encode' in options.snapshots)) {
-    throw new ConfigError(
-      'snapshots',
-      "channelNetwork can't send files: pass a codec such as valueCodec(), here and to diskStore",
-    );
-  }
   const settings: ChannelSettings<C, S> = {
     ...options,
-    snapshots: stateCodec(options.snapshots),
+    snapshots: snapshotCodecOf(options),
     voters: options.initialVoters === undefined ? null : digestOf(options.initialVoters),
     maxFrameBytes: options.maxFrameBytes ?? 16 << 20,
     maxBufferedBytes: options.maxBufferedBytes ?? 32 << 20,
@@ -112,6 +108,19 @@ export function channelSettingsOf<C, S>(
   };
   checkNetworkSettings(settings, { probeMs: settings.probeMs });
   return settings;
+}
+
+/** With the files of a `diskStore`, a cluster works until a node needs a snapshot. */
+function snapshotCodecOf<C, S>({ id, snapshots }: ChannelNetworkOptions<C, S>): Codec<S> {
+  if (!('describe' in Object(snapshots)) || 'encode' in Object(snapshots))
+    return stateCodec(snapshots);
+  const fault =
+    "channelNetwork can't send files: pass a codec such as valueCodec() as snapshots, here and to diskStore";
+  console.warn(`rxraft: a node that falls far behind ${id} will stay behind, because ${fault}`);
+  const refuse = (): never => {
+    throw new TypeError(fault);
+  };
+  return { encode: refuse, decode: refuse };
 }
 
 /**

@@ -51,6 +51,23 @@ type Settings = Required<Omit<SubjectChannelOptions, 'peer' | 'onLost'>> & {
  *
  *     subject          --t-t-#  ---t--      t: a text of another node
  *     subjectChannel   --c---------c--      c: a channel, until the connection is lost
+ *
+ * So the subject needs no `retry`: set `reconnectDelayMs` and `onLost` instead. The result of a
+ * WebSocketSubject's `pipe` never sends, and a second subscriber keeps a dead connection open. To
+ * log the traffic, put `tap` on the receiving side only, and send through the socket itself.
+ *
+ * @example
+ * ```ts
+ * import { defer, tap } from 'rxjs';
+ * import { webSocket } from 'rxjs/webSocket';
+ * import { subjectChannel } from 'rxraft/network/channel';
+ *
+ * const socket$ = webSocket<string>('ws://127.0.0.1:8081/counter');
+ * const received$ = defer(() => socket$).pipe(tap((text) => console.log(text)));
+ * const logged$ = Object.assign(received$, { next: (text: string) => socket$.next(text) });
+ *
+ * export const channels = subjectChannel(logged$, { onLost: console.warn });
+ * ```
  */
 export function subjectChannel(
   subject: TextSubject | (() => TextSubject),

@@ -6,11 +6,8 @@ import { shared } from '../../shared.js';
 import { FairLimit } from '../fair-limit.js';
 import type { LinkSettings } from './options.js';
 
-/**
- * The groups that are subscribing to their `sockets` right now, for `joinServer`. `pipe` drops the
- * properties of an Observable, but it subscribes to the whole chain synchronously.
- */
-const subscribing = shared<Group[]>('subscribingGroups', []);
+/** Has each result of `acceptPeers`. Behind an operator, a group may get only some connections. */
+export const serverOfSockets = shared('serverOfSockets', new WeakMap<object, Server>());
 
 const groupsByServer = shared('groups', new WeakMap<Server, Set<Group>>());
 
@@ -25,16 +22,6 @@ export class Group {
     private readonly subscriber: Subscriber<never>,
   ) {
     this.pendingHandshakes = new FairLimit(settings.maxPendingHandshakes);
-  }
-
-  /** Lets each `acceptPeers` that `subscribe` reaches find this group. */
-  whileSubscribing(subscribe: () => void): void {
-    subscribing.push(this);
-    try {
-      subscribe();
-    } finally {
-      subscribing.pop();
-    }
   }
 
   /**
@@ -58,10 +45,10 @@ export class Group {
   }
 }
 
-/** Adds the subscribing group, if there is one, to a server. Returns a function that removes it. */
-export function joinServer(server: Server): () => void {
-  const group = subscribing.at(-1);
-  if (group === undefined) return () => undefined;
+/** Adds a group that gets all connections to its server. Returns a function that removes it. */
+export function joinServer(group: Group): () => void {
+  const server = serverOfSockets.get(group.settings.sockets);
+  if (server === undefined) return () => undefined;
   const groups = groupsByServer.get(server) ?? new Set<Group>();
   group.checkName(groups);
   groupsByServer.set(server, groups.add(group));

@@ -67,7 +67,10 @@ export interface WebsocketNetworkOptions<C, S> {
    * An election is faster over open connections. Default: none.
    */
   readonly connect$?: Observable<NodeId>;
-  /** Called for each event of connections and frames. If it throws, the network errors. */
+  /**
+   * Called for each event of connections and frames. If it throws, the network errors. Default: a
+   * warning on the console for a fault that lasts, such as ten seconds without any answer.
+   */
   readonly onEvent?: (event: NetworkEvent) => void;
   /**
    * The voters that the cluster started with, if this node knows them: see `initialVotersOf`. Peers

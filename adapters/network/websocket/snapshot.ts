@@ -5,7 +5,8 @@
  *     leader      term, size, position, configuration, digest        piece  piece  …
  *     follower                                        ["continue", n]                ["received"]
  *
- * The follower stores each piece when it arrives, and verifies the digest at the end.
+ * The follower stores each piece when it arrives, and verifies the digest at the end. With a codec
+ * that gives other bytes each time, the next transfer has another digest, and begins again.
  */
 import {
   catchError,
@@ -22,15 +23,25 @@ import * as v from 'valibot';
 import type { WebSocket } from 'ws';
 import type { Term } from '../../../lib/position.js';
 import type { Snapshot } from '../../../lib/snapshot.js';
+import { crc32 } from '../../codec/checksum.js';
 import { fieldsOf, naturalOf, packSnapshot, unpackSnapshot } from '../../codec/entries.js';
 import { DecodeError, pack, unpackList } from '../../codec/message-pack.js';
 import { valueCodec } from '../../codec/values.js';
 import { errorMessage } from '../../errors.js';
-import type { SnapshotStore, SnapshotWriter } from '../../codec/snapshot-store.js';
-import { isSnapshotLost } from '../../codec/snapshot-store.js';
+import type {
+  OutgoingSnapshot,
+  SnapshotStore,
+  SnapshotWriter,
+} from '../../codec/snapshot-store.js';
+import {
+  digestOfEncoded,
+  isFileDigest,
+  isSnapshotLost,
+  outgoingOf,
+} from '../../codec/snapshot-store.js';
+import type { LastingFaults } from '../lasting-faults.js';
 import type { InstallSnapshot } from '../network.js';
 import { backoffMs } from '../network.js';
-import { prepareOrWarn } from '../unsent-snapshot.js';
 import { decodeControlFrame } from './handshake.js';
 import type { Settings } from './options.js';
 import { dial } from './outgoing.js';
@@ -52,6 +63,7 @@ const digests = valueCodec<string>();
 export function transferSnapshot<C, S>(
   install: InstallSnapshot<C, S>,
   settings: Settings<C, S>,
+  faults: LastingFaults,
 ): Observable<never> {
   const { maxSnapshotBytes, peers, report, scheduler, snapshots, stallTimeoutMs: each } = settings;
   const { to, snapshot } = install;
@@ -61,15 +73,18 @@ export function transferSnapshot<C, S>(
     const address = peers(to);
     if (to === settings.id) throw new Error('the receiver is this node');
     if (address === undefined) throw new Error('its address is not known');
-    prepareOrWarn(settings, () => {
-      const { bytes } = snapshots.describe(snapshot.data);
+    const outgoing = faults.preparing(() => {
+      const prepared = outgoingOf(snapshots, snapshot.data);
+      const { bytes } = prepared;
       if (bytes > maxSnapshotBytes) {
         throw new Error(`it has ${bytes} bytes, and maxSnapshotBytes is ${maxSnapshotBytes}`);
       }
+      return prepared;
     });
-    return dial(to, address, 'snapshot', settings);
+    return dial(to, address, 'snapshot', settings).pipe(
+      switchMap((socket) => upload(socket, install, outgoing, settings)),
+    );
   }).pipe(
-    switchMap((socket) => upload(socket, install, settings)),
     timeout({ each, scheduler, with: onStalled }),
     takeWhile((isDone) => !isDone),
     catchError((error: unknown) => {
@@ -85,14 +100,15 @@ export function transferSnapshot<C, S>(
 function upload<C, S>(
   socket: WebSocket,
   { term, snapshot }: InstallSnapshot<C, S>,
-  { maxSnapshotBytesPerSecond, scheduler, snapshots }: Settings<C, S>,
+  outgoing: OutgoingSnapshot,
+  { maxSnapshotBytesPerSecond, scheduler }: Settings<C, S>,
 ): Observable<boolean> {
   return new Observable((subscriber) => {
-    const { digest, bytes } = snapshots.describe(snapshot.data);
+    const { digest, bytes } = outgoing;
     const sendFrom = async (first: number): Promise<void> => {
       const begin = scheduler.now();
       let sentBytes = 0;
-      for await (const piece of snapshots.read(snapshot.data, first)) {
+      for await (const piece of outgoing.read(first)) {
         if (subscriber.closed) return;
         await new Promise((resolve) => socket.send(piece, resolve));
         subscriber.next(false);
@@ -118,6 +134,8 @@ interface Download<S> {
   readonly writer: SnapshotWriter<S>;
   pieces: number;
   bytes: number;
+  /** The CRC-32 of the pieces so far. A file has a digest of its own, and needs none. */
+  checksum: number;
   /** The connection that brings the pieces. */
   connection: SnapshotConnection<S>;
 }
@@ -217,14 +235,23 @@ export class SnapshotConnection<S> {
     }
     await receiver.abort();
     const writer = receiver.snapshots.createForDigest?.(digest) ?? receiver.snapshots.create();
-    return (receiver.download = { digest, writer, pieces: 0, bytes: 0, connection: this });
+    return (receiver.download = {
+      digest,
+      writer,
+      pieces: 0,
+      bytes: 0,
+      checksum: 0,
+      connection: this,
+    });
   }
 
   private async store(piece: Uint8Array): Promise<Download<S>> {
     const { download } = this.receiver;
     if (download?.connection !== this)
       throw new DecodeError('a newer connection has replaced this transfer');
+    const checksum = isFileDigest(download.digest) ? 0 : crc32(piece, download.checksum);
     await download.writer.write(piece);
+    download.checksum = checksum;
     download.pieces += 1;
     download.bytes += piece.length;
     return download;
@@ -236,7 +263,9 @@ export class SnapshotConnection<S> {
     // If this fails, `receive` deletes the pieces.
     const data = await download.writer.finish();
     this.receiver.download = null;
-    if (snapshots.describe(data).digest !== download.digest) {
+    // A codec may give other bytes for the decoded state than those that arrived.
+    const isIntact = digestOfEncoded(download.bytes, download.checksum) === download.digest;
+    if (!isIntact && snapshots.describe(data).digest !== download.digest) {
       throw new DecodeError('a wrong digest');
     }
     const { term, snapshot } = this.header;

@@ -15,8 +15,9 @@ import { messageCodec } from '../../codec/messages.js';
 import type { SnapshotStore } from '../../codec/snapshot-store.js';
 import { encodedSnapshots } from '../../codec/snapshot-store.js';
 import type { Codec } from '../../codec/values.js';
+import { LastingFaults } from '../lasting-faults.js';
 import { networkOperator } from '../network.js';
-import { Group, joinServer } from './group.js';
+import { Group, joinServer, serverOfSockets } from './group.js';
 import { acceptor } from './incoming.js';
 import type { PeerSocket, Settings, WebsocketNetworkOptions } from './options.js';
 import { defaultMaxFrameBytes, settingsOf } from './options.js';
@@ -69,23 +70,28 @@ export function websocketNetwork<C, S>(
   const { commands, maxFrameBytes } = defaulted;
   // Short messages share Node's pool: a new ArrayBuffer for each takes longer than encoding it.
   const codec = messageCodec(commands, (length) => Buffer.allocUnsafe(length));
-  return networkOperator({ codec, maxFrameBytes, onEvent: options.onEvent }, (report) => {
+  const faults = new LastingFaults(defaulted, silenceCauses);
+  return networkOperator({ codec, maxFrameBytes, onEvent: options.onEvent, faults }, (report) => {
     const settings: Settings<C, S> = { ...defaulted, report };
     const receiver = new SnapshotReceiver(settings.snapshots, settings.maxSnapshotBytes);
     return {
       ...peerLinks(settings),
-      transfer: (install) => transferSnapshot(install, settings),
+      transfer: (install) => transferSnapshot(install, settings, faults),
       input$: new Observable((subscriber) => {
         const group = new Group(settings, defaulted, subscriber);
         const input$ = settings.sockets.pipe(
           mergeMap(acceptor(group, settings, receiver)),
           finalize(() => void receiver.close().catch(() => undefined)),
         );
-        group.whileSubscribing(() => input$.subscribe(subscriber));
+        subscriber.add(joinServer(group));
+        input$.subscribe(subscriber);
       }),
     };
   });
 }
+
+const silenceCauses =
+  'Check that they run at the addresses of the option peers, with the same cluster, token and tls';
 
 function snapshotStoreOf<S>(given: Codec<S> | SnapshotStore<S>): SnapshotStore<S> {
   const isCodec = 'encode' in Object(given) && !('describe' in given);
@@ -154,16 +160,15 @@ export interface AcceptPeersOptions {
  * - The `maxPendingHandshakes` of the groups add up.
  * - An `acceptPeers` errors with a RangeError if a running one has another `maxPayload`.
  * - A network errors with a RangeError if a running one has the same `cluster` and `id`. That
- *   happens in the next turn of the event loop, so a restart may start the new one first. If the
- *   two share a stream of your own, such as a Subject, it happens when a peer connects.
+ *   happens in the next turn of the event loop, so a restart may start the new one first. Behind an
+ *   operator or a Subject of your own, it happens when one connection reaches both. So a `filter`
+ *   can keep two groups of one name apart.
  */
 export function acceptPeers(
   server: Server,
   { maxPayload = defaultMaxFrameBytes, isPeer = () => true }: AcceptPeersOptions = {},
 ): Observable<PeerSocket> {
   const socket$ = peerSockets(server, maxPayload, isPeer).pipe(share());
-  return new Observable((subscriber) => {
-    subscriber.add(joinServer(server));
-    return socket$.subscribe(subscriber);
-  });
+  serverOfSockets.set(socket$, server);
+  return socket$;
 }

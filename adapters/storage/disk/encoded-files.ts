@@ -5,12 +5,17 @@
 import type { StorageAction } from '../../../lib/action.js';
 import type { Snapshot } from '../../../lib/snapshot.js';
 import { joinBytes } from '../../codec/containers.js';
-import type { SnapshotStore, SnapshotWriter } from '../../codec/snapshot-store.js';
+import type {
+  OutgoingSnapshot,
+  SnapshotStore,
+  SnapshotWriter,
+} from '../../codec/snapshot-store.js';
 import {
   chunksOf,
   encodedSnapshots,
   isFileDigest,
   isSnapshotFile,
+  outgoingOf,
   writeSnapshot,
 } from '../../codec/snapshot-store.js';
 import { stateCodec } from '../../codec/state-codec.js';
@@ -50,6 +55,11 @@ export class EncodedFiles<S> extends SnapshotFiles {
 
   override describe(data: unknown): { readonly digest: string; readonly bytes: number } {
     return isSnapshotFile(data) ? super.describe(data) : this.states.describe(data as S);
+  }
+
+  /** See `outgoingOf`. */
+  $outgoing(data: S): OutgoingSnapshot | null {
+    return isSnapshotFile(data) ? null : outgoingOf(this.states, data);
   }
 
   encodeState(data: S): FileOrBytes {

@@ -4,6 +4,7 @@
  */
 import type { LogEntries } from '../../../lib/entries.js';
 import type { LogIndex } from '../../../lib/position.js';
+import { encodeApart } from '../../codec/isolation.js';
 import { isRecord } from '../../codec/realms.js';
 import type { RecentBytes } from '../../codec/recent-bytes.js';
 import { recentBytes } from '../../codec/recent-bytes.js';
@@ -51,7 +52,7 @@ export class KeptCommands<C> implements RecentBytes {
     const command = commands?.[at];
     if (command === undefined) return undefined;
     const kept = this.remove(keyOf(command, prevPosition.index + at));
-    return kept && isUnchanged(command, kept) ? kept.bytes : this.codec.encode(command);
+    return kept && isUnchanged(command, kept) ? kept.bytes : encodeApart(this.codec, command);
   }
 
   clear(): void {

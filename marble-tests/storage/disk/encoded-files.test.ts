@@ -97,11 +97,15 @@ it('warns once of a state that takes long to encode', async () => {
   expect(warn.mock.calls).toEqual([[expect.stringContaining('has 33 MiB')]]);
 });
 
-it('channelNetwork refuses the files of a store at once', async () => {
+it('channelNetwork starts with the files of a store, and warns that it can not send them', async () => {
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined);
+  onTestFinished(() => warn.mockRestore());
   const { snapshots } = await newFolder().open();
   const options = { cluster: 'c', id: 'a', channels: portsTo({}), commands: byteCodec };
   // @ts-expect-error It takes a codec.
-  expect(() => channelNetwork({ ...options, snapshots })).toThrow('here and to diskStore');
+  channelNetwork({ ...options, snapshots });
+  channelNetwork({ ...options, snapshots: byteCodec });
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('here and to diskStore')]]);
 });
 
 it('customReplica refuses the folder of a stateMachine, and releases it', async () => {

@@ -1,0 +1,179 @@
+/**
+ * Warns on the console when a fault of a network repeats and blocks progress. Raft tries again
+ * without end, so a network without `onEvent` would otherwise stall in silence. Each fault is said
+ * once, and again only if it has ended meanwhile. This sets no timer: Raft keeps sending.
+ */
+import type { SchedulerLike } from 'rxjs';
+import { VirtualTimeScheduler } from 'rxjs';
+import type { Message } from '../../lib/message.js';
+import type { LogIndex, NodeId } from '../../lib/position.js';
+import { isInDiagram } from '../clock/turn-scheduler.js';
+import { stripControlChars } from '../codec/text.js';
+import { errorMessage } from '../errors.js';
+import type { NetworkEvent } from './network.js';
+
+/** A fault counts as lasting if it occurs this often while the follower gets no new entry. */
+const repetitions = 3;
+
+const silenceMs = 10_000;
+
+/** On a shared channel, each frame can name another sender. */
+const maxPeers = 64;
+
+export interface FaultSettings {
+  readonly id: NodeId;
+  readonly scheduler: SchedulerLike;
+  /** A program that gets the events reports them itself. */
+  readonly onEvent?: unknown;
+}
+
+/** The replication between this node and one peer, since the follower's log has last grown. */
+interface Replication {
+  readonly index: LogIndex;
+  isRefusing: boolean;
+  faults: number;
+  /** The first frame that this node has dropped. */
+  drop?: { readonly at: number; readonly text: string };
+}
+
+export class LastingFaults {
+  private readonly peers = new Map<NodeId, Replication>();
+  /** The receivers of this node's messages, since a message has last arrived. */
+  private readonly unanswered = new Set<NodeId>();
+  private silentMs = 0;
+  private sentAt = 0;
+  private lastCause: string | null = null;
+  private isUnsendable = false;
+
+  /** `silenceCauses`: what to check if no peer answers on this kind of network. */
+  constructor(
+    private readonly settings: FaultSettings,
+    private readonly silenceCauses: string,
+  ) {}
+
+  /** Runs `prepare`, which gets a snapshot ready. If it throws, each later try would throw too. */
+  preparing<T>(prepare: () => T): T {
+    try {
+      return prepare();
+    } catch (error) {
+      if (!this.isUnsendable && this.settings.onEvent === undefined) {
+        console.warn(
+          `rxraft: ${this.settings.id} can't send its snapshot (${errorMessage(error)}), so a node ` +
+            'stays behind. See the options snapshots and maxSnapshotBytes of its network',
+        );
+      }
+      this.isUnsendable = true;
+      throw error;
+    }
+  }
+
+  onSent(to: readonly NodeId[], message: Message): void {
+    if (this.settings.onEvent !== undefined) return;
+    const now = this.settings.scheduler.now();
+    const before = this.silentMs;
+    // A pause of this process is no silence of the peers.
+    if (this.unanswered.size > 0) this.silentMs += Math.min(now - this.sentAt, silenceMs / 2);
+    this.sentAt = now;
+    for (const peer of to) {
+      if (this.unanswered.size < maxPeers) this.unanswered.add(peer);
+      this.onMessage(peer, message);
+    }
+    if (before >= silenceMs || this.silentMs < silenceMs) return;
+    const peers = [...this.unanswered].join(' or ');
+    const cause = this.lastCause === null ? '' : ` (${printable(this.lastCause)})`;
+    this.warn(`has had no answer from ${peers} for 10 seconds${cause}. ${this.silenceCauses}`);
+  }
+
+  onReceived(message: Message): void {
+    if (this.settings.onEvent !== undefined) return;
+    this.endSilence();
+    this.onMessage(message.from, message);
+  }
+
+  onEvent(event: NetworkEvent): void {
+    if (this.settings.onEvent !== undefined) return;
+    if (event.type === 'disconnected') {
+      this.lastCause = `${event.to} at ${event.address}: ${event.cause}`;
+    } else if (event.type === 'transferFailed' && !this.isUnsendable) {
+      const text = `can't get its snapshot to ${event.to} (${printable(event.cause)})`;
+      this.onFault(event.to, `${text}, so that node stays behind. ${transferCauses}`);
+    } else if (event.type === 'dropped') {
+      const fault = `drops what ${event.from} sends (${printable(event.cause)}), and stays behind`;
+      const text = `${fault}. ${dropCauses[event.reason]}`;
+      this.endSilence();
+      this.replicationWith(event.from).drop ??= { at: this.settings.scheduler.now(), text };
+      this.onFault(event.from, text);
+    } else if (event.type === 'refused') {
+      this.lastCause = `it has refused ${event.from ?? 'a sender'}: ${event.reason}`;
+      if (event.reason === 'malformed') this.onUnreadable();
+    }
+  }
+
+  /** Other traffic on a shared channel is unreadable too. It counts only while entries are lost. */
+  private onUnreadable(): void {
+    for (const [peer, { isRefusing }] of this.peers) {
+      if (!isRefusing) continue;
+      const text = `gets unreadable frames, and no entries pass between it and ${peer}`;
+      this.onFault(peer, `${text}. The channel must pass on each text unchanged and in order`);
+    }
+  }
+
+  private endSilence(): void {
+    if (this.unanswered.size > 0) this.unanswered.clear();
+    this.silentMs = 0;
+    this.lastCause = null;
+  }
+
+  private onMessage(peer: NodeId, message: Message): void {
+    if (message.type !== 'appendEntriesReply') return;
+    const known = this.replicationWith(peer);
+    const { refused, lastPosition } = message;
+    if (!refused && lastPosition.index > known.index) this.restart(peer, lastPosition.index);
+    if (!refused) return;
+    known.isRefusing = true;
+    // A channel repeats a dropped snapshot only after `stallTimeoutMs`, so refusals count as well.
+    const { drop } = known;
+    if (drop && this.settings.scheduler.now() - drop.at >= silenceMs) this.onFault(peer, drop.text);
+  }
+
+  private onFault(peer: NodeId, text: string): void {
+    const known = this.replicationWith(peer);
+    known.faults += 1;
+    if (known.faults === repetitions) this.warn(text);
+  }
+
+  private replicationWith(peer: NodeId): Replication {
+    return this.peers.get(peer) ?? this.restart(peer, 0);
+  }
+
+  private restart(peer: NodeId, index: LogIndex): Replication {
+    const replication = { index, isRefusing: false, faults: 0 };
+    if (this.peers.size >= maxPeers && !this.peers.has(peer)) this.peers.clear();
+    this.peers.set(peer, replication);
+    return replication;
+  }
+
+  /** A diagram shows its faults on purpose. */
+  private warn(text: string): void {
+    const { id, scheduler } = this.settings;
+    if (isInDiagram() || scheduler instanceof VirtualTimeScheduler) return;
+    console.warn(`rxraft: ${id} ${text}`);
+  }
+}
+
+const transferCauses =
+  'All nodes need the same options snapshots and maxSnapshotBytes, and room on their disks';
+
+const dropCauses = {
+  malformed:
+    'All nodes need the same codecs as commands and snapshots, and the same maxSnapshotBytes. ' +
+    'Their decode gets a Uint8Array, not a Buffer',
+  tooLarge: 'All nodes need the same maxFrameBytes and maxSnapshotBytes',
+  notStored: 'Check the codec snapshots of this node, and its disk',
+  foreignSender: 'Give raft and its network the same id',
+};
+
+/** A cause can quote what a peer has sent. */
+function printable(cause: string): string {
+  return stripControlChars(cause.slice(0, 300));
+}
