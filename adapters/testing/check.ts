@@ -1,4 +1,5 @@
 /** Assertions of the acceptance suites. They throw plain Errors, to work with any test runner. */
+import { isOrderedImmutable } from '../codec/immutable.js';
 
 /** Throws an Error with the message unless the condition holds. */
 export function check(condition: unknown, message: string): asserts condition {
@@ -22,6 +23,8 @@ export function same(a: unknown, b: unknown): boolean {
   if (a instanceof Set && b instanceof Set) return same([...a], [...b]);
   if (Array.isArray(a) && Array.isArray(b)) return sameItems(a, b);
   if (Object.getPrototypeOf(a) !== Object.getPrototypeOf(b)) return false;
+  // The fields of an immutable collection include caches, and depend on its history.
+  if (isOrderedImmutable(a)) return same([...a], [...(b as typeof a)]);
   const keys = Object.keys(a);
   return (
     keys.length === Object.keys(b).length &&

@@ -2,6 +2,7 @@
  * The simulator finds no violation in a correct cluster, repeats runs exactly, and finds, shortens
  * and draws violations. Which bugs it finds is tested by marble-tests/mutants.
  */
+import { List, OrderedMap } from 'immutable';
 import { concatMap, filter, finalize, map, merge, Subject, tap } from 'rxjs';
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { runCampaign, type Totals } from '../../adapters/testing/campaign/campaign.js';
@@ -311,6 +312,33 @@ describe('a reducer of the user', () => {
   it('is replicated', async () => {
     const report = await simulate({ seed: 1, ...counter, invariant: (sum) => sum >= 0 });
     expect(report.commands).toBeGreaterThan(0);
+  });
+
+  const keyOf = (count: number) => `k${(count * 7) % 40}`;
+  it.each<[string, unknown, (all: never, count: number) => unknown]>([
+    ['a Map', new Map(), (map: Map<string, number>, n) => new Map(map).set(keyOf(n), n)],
+    ['a Set', new Set(), (set: Set<string>, n) => new Set(set).add(keyOf(n))],
+    [
+      'an OrderedMap',
+      OrderedMap(),
+      (map: OrderedMap<string, number>, n) => map.delete(keyOf(n + 3)).set(keyOf(n), n),
+    ],
+    ['a List', List([0, 0]), (list: List<number>, n) => list.push(n).shift()],
+  ])('may keep %s in its state, and must be pure with it', async (_, all, next) => {
+    const application = (skew: () => number) => ({
+      initialState: { all, count: 0 },
+      reducer: (state: { all: unknown; count: number }) => ({
+        state: { all: next(state.all as never, state.count + skew()), count: state.count + 1 },
+        result: null,
+      }),
+      command: () => 1,
+    });
+    for (const seed of [1, 2, 3]) {
+      expect((await simulate({ seed, ...application(() => 0) })).commands).toBeGreaterThan(0);
+    }
+    let calls = 0;
+    const { rule } = await firstViolation(application(() => (calls += 1)));
+    expect(rule).toContain('the states of two nodes differ');
   });
 
   it('may throw, if it does so on every node', async () => {

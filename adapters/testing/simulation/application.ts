@@ -3,6 +3,9 @@
  */
 import type { SchedulerLike } from 'rxjs';
 import type { LogPosition } from '../../../lib/index.js';
+import { immutableIn } from '../../codec/immutable.js';
+import { seal, stateCodec, unseal } from '../../codec/state-codec.js';
+import type { Codec } from '../../codec/values.js';
 import { valueCodec } from '../../codec/values.js';
 import type { Reducer } from '../../state-machine/options.js';
 import type { StateMachine } from '../../state-machine/state-machine.js';
@@ -13,7 +16,7 @@ import type { Profile } from './profile.js';
 
 export interface Application<State, Command, Result> {
   readonly reducer: Reducer<State, Command, Result>;
-  /** A plain value, as are commands and results: see `valueCodec`. */
+  /** A state that a snapshot takes. Commands and results are plain values: see `valueCodec`. */
   readonly initialState: State;
   /** Makes the command of a client's next write. `number` differs for each. */
   readonly command: (random: Random, number: number) => Command;
@@ -37,7 +40,7 @@ interface Thrown {
 /** Makes the state machines of the nodes. */
 export class ReplicatedApplication<State, Command, Result> {
   private readonly commands = valueCodec<readonly TaggedCommand<Command>[]>();
-  private readonly states = valueCodec<TrackedState<State>>();
+  private readonly states: Codec<TrackedState<State>>;
   private readonly initialState: Uint8Array;
 
   constructor(
@@ -47,6 +50,7 @@ export class ReplicatedApplication<State, Command, Result> {
     private readonly fail: (rule: string) => void,
   ) {
     const { initialState } = application;
+    this.states = statesLike(initialState);
     this.initialState = this.states.encode({ inner: initialState, count: 0, chain: 0 });
   }
 
@@ -113,6 +117,17 @@ export class ReplicatedApplication<State, Command, Result> {
       this.fail(`(I) the state of ${node} breaks its invariant: ${String(error)}`);
     }
   }
+}
+
+/** Takes what `stateMachine` and `valueCodec` take together as a snapshot. */
+function statesLike<State>(initialState: State): Codec<TrackedState<State>> {
+  const states = stateCodec(valueCodec<TrackedState<State>>());
+  const immutable = immutableIn(initialState);
+  if (immutable === null) return states;
+  return {
+    encode: (state) => seal(state, immutable).$sealedState,
+    decode: (bytes) => unseal({ $sealedState: bytes }, immutable) as TrackedState<State>,
+  };
 }
 
 /** The state of the default application: three keys, each with a value and its version. */
