@@ -131,8 +131,8 @@ export class ReducerMachine<State, Command, Result> implements Machine {
     if (makesNewBytes(commands)) return bytes;
     try {
       const command = commands.decode(bytes);
-      const isStable = crc32(commands.encode(command)) === crc32(commands.encode(command));
-      return isStable ? bytes : plainStates().encode(command);
+      const [one, other] = [commands.encode(command), commands.encode(command)];
+      return crc32(one) === crc32(other) ? bytes : plainStates().encode(command);
     } catch {
       // The command has a class, or `apply` refuses it.
       return bytes;

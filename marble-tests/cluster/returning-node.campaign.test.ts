@@ -36,7 +36,10 @@ it('a node that has missed 500 MB of commands returns without an election, in a 
     const args = [id, join(base, id), JSON.stringify({ a, b, c })];
     const child = fork(file, args, { execArgv: ['--max-old-space-size=256'] });
     const ended = once(child, 'exit');
-    const kill = async () => void (child.kill('SIGKILL'), await ended);
+    const kill = async () => {
+      child.kill('SIGKILL');
+      await ended;
+    };
     onTestFinished(kill);
     await once(child, 'message');
     const ask = async (commands = 0) => (

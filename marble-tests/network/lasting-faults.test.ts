@@ -43,7 +43,7 @@ function start(
   initialVoters = ['a', 'b', 'c'],
 ) {
   const { recovered, storage } = memoryStore<readonly string[], number>();
-  const reducer = (count: number, _: string) => ({ state: count + 1, result: null });
+  const reducer = (count: number, text: string) => ({ state: count + 1, result: text });
   const machine = stateMachine({ reducer, initialState: 0, snapshotEvery: { entries: 10 } });
   const network = channelNetwork({
     cluster: 'c',
@@ -67,7 +67,7 @@ function start(
 const fail = (): never => {
   throw new TypeError('wrong key');
 };
-const unreadable = { encode: valueCodec<never>().encode, decode: fail };
+const unreadable = { ...valueCodec<never>(), decode: fail };
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 const through = (text$: Observable<unknown>, bus$: TextSubject) =>
   Object.assign(text$, { next: (text: string) => bus$.next(text) });

@@ -8,7 +8,7 @@ afterEach(() => vi.restoreAllMocks());
 
 function dispatchTwice(command: unknown, options: object) {
   const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined);
-  const reducer = (state: null, _: unknown) => ({ state, result: null });
+  const reducer = (state: null, result: unknown) => ({ state, result });
   const machine = stateMachine({ reducer, initialState: null, ...options });
   const batches: unknown[] = [];
   new Subject<never>()

@@ -70,7 +70,8 @@ describe.each<[string, (machine: Machine) => ObservableInput<number>]>([
     const { machine, errors, elect } = start();
     let tries = 0;
     const try$ = defer(() => {
-      if ((tries += 1) === many) elect();
+      tries += 1;
+      if (tries === many) elect();
       return request(machine);
     });
     await lastValueFrom(try$.pipe(retry()));

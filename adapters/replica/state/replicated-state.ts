@@ -153,8 +153,7 @@ export class ReplicatedState {
   private applyOnce({ requestId, command }: LoggedCommand, at: CommandPosition): Applied {
     if (requestId === null) return this.machine.apply(command, at, false);
     // A client never gives one number to two commands, but a text may be used twice by mistake.
-    const digest =
-      typeof requestId === 'string' ? digestOf(this.machine.identify?.(command) ?? command) : 0;
+    const digest = typeof requestId === 'string' ? digestOf(this.machine.identify(command)) : 0;
     const id = parseRequestId(requestId);
     const earlier = this.sessions.find(id);
     if (earlier !== undefined) {
