@@ -4,7 +4,7 @@ import type { Change, Key, Store } from '../store/index.js';
 import { revisionAt } from '../store/index.js';
 import { holeAfter } from './holes.js';
 import type { Moment, Point } from './moment.js';
-import { describeMoment, describePoint } from './moment.js';
+import { describeMoment, describePoint, firstWriteAfter } from './moment.js';
 import { openSource } from './open-source.js';
 import type { Target } from './past.js';
 import { doubtOf, reach, targetOf } from './past.js';
@@ -96,8 +96,10 @@ async function startOf(source: Source, end: Target, options: ChangeOptions): Pro
       const { last } = await reachFrom(source, index, indexOf(end.revision));
       const isLast = revisionAt(last) >= end.revision;
       if (!isLast && (await holeAfter(source, last)).kind === 'expired') continue;
-      const point = describePoint({ revision: revisionAt(index), time });
-      if (index > 0) options.onWarning?.(`the ${source.kind} has no changes before ${point}.`);
+      if (index > 0) {
+        const point = describePoint({ revision: revisionAt(index), time });
+        options.onWarning?.(`the ${source.kind} has no changes before ${point}.`);
+      }
       return afterEntry(index);
     }
     return end;
@@ -116,6 +118,10 @@ async function startOf(source: Source, end: Target, options: ChangeOptions): Pro
 /** For a source that begins with the first log entry, before which nothing has changed. */
 async function isBeforeAllWrites(source: Source, since: Moment, end: Target): Promise<boolean> {
   if ('revision' in since) return since.revision < revisionAt(0);
+  // Only the files of an archive have times in their names.
+  if (source.kind === 'folder') {
+    return since.time < ((await firstWriteAfter(source, 0, noop))?.time ?? 0);
+  }
   return since.time < (await reachFrom(source, 0, indexOf(end.revision))).earliest;
 }
 

@@ -270,3 +270,35 @@ it('a store gets its deleted keys back, but not those of a lease that has ended'
     [{ key: 'cart/' }, { key: 'cart/ann', value: 'tea', expiresAt: expect.any(Number) as number }],
   ]);
 });
+
+describe('the folder of a node that has no snapshot yet', () => {
+  beforeAll(async () => {
+    await runGym('young-app', false, 'members/ann 1', 'members/ann', 'members/bob 2');
+    const node = keyValueNode({ ...placeOf('young-store'), id: 'a', nodes: { a: address } });
+    await node.put('cart/ann', 'tea');
+    await node.delete('cart/ann');
+    await node.stop();
+  }, 60_000);
+
+  it.each([
+    ['app', 'history members/'],
+    ['app', 'history members/ --since 1'],
+    ['app', 'history members/ann'],
+    ['app', 'export --deleted'],
+    ['app', 'export --deleted members --since 2020-01-01T00:00Z'],
+    ['store', 'history --prefix cart/'],
+    ['store', 'history cart/ann --since 2020-01-01T00:00Z'],
+    ['store', 'export --deleted'],
+  ])('has the same changes as the archive of its %s: %s', async (kind, line) => {
+    const { stdout } = await rxraft(`${line} --from young-${kind}`);
+    expect(stdout).toContain('deleted');
+    const read = await rxraft(`${line} --from young-${kind}-data`);
+    expect(read).toMatchObject({ code: 0, stdout });
+    expect(read.stderr).not.toContain('Warning');
+  });
+
+  it('has no data of a time before its first write', async () => {
+    const { code, stderr } = await rxraft('export --at 2020-01-01T00:00Z --from young-app-data');
+    expect([code, stderr]).toEqual([1, expect.stringContaining('it is before the first write')]);
+  });
+});
