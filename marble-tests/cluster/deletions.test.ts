@@ -3,7 +3,7 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { concatMap, firstValueFrom } from 'rxjs';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { defineApp, migration, table } from '../../adapters/app/index.js';
 import { startApp } from '../../adapters/app/node.js';
@@ -301,4 +301,28 @@ describe('the folder of a node that has no snapshot yet', () => {
     const { code, stderr } = await rxraft('export --at 2020-01-01T00:00Z --from young-app-data');
     expect([code, stderr]).toEqual([1, expect.stringContaining('it is before the first write')]);
   });
+});
+
+it('import warns of a migration only for lines that export --deleted has not checked', async () => {
+  await runGym('cents', false, 'members/ann 1, members/bob 2', 'members/ann');
+  const before = (await rxraft('export --deleted --from cents')).stdout;
+  await runGym('cents', true, 'members/dan 400', 'members/bob');
+  const since = Number(jsonOf(before)[0]?.deletedAt);
+  const after = (await rxraft(`export --deleted --from cents --since ${since}`)).stdout;
+  const plain = (await rxraft('export --from cents')).stdout;
+  const node = startApp(gymOf(true), { ...placeOf('cents'), listen: address });
+  onTestFinished(node.stop);
+  await node.command.write([]);
+  const warningsOf = async (lines: string) => {
+    const { code, stderr } = await rxraft('import --missing', Buffer.from(lines));
+    expect(code).toBe(0);
+    return stderr.match(/passed the migration toCents.*rehearse/g)?.length ?? 0;
+  };
+  expect(recordsOf(after)).toBe('members/bob 200');
+  expect({
+    plain: await warningsOf(plain),
+    before: await warningsOf(before),
+    after: await warningsOf(after),
+    mixed: await warningsOf(after + before + plain),
+  }).toEqual({ plain: 1, before: 1, after: 0, mixed: 1 });
 });

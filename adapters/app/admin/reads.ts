@@ -15,7 +15,7 @@ import {
 } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { decodeRecord } from '../data/app-state.js';
-import { keyOfText, textOfKey, timersTable } from '../data/layout.js';
+import { keyOfText, ownKeys, textOfKey, timersTable } from '../data/layout.js';
 import { withDefaults } from '../data/rows.js';
 import { AppError, codes } from '../wire/errors.js';
 import { awaitedMigration } from '../leader/migration-progress.js';
@@ -33,6 +33,8 @@ export interface TableSummary {
   /** The table is secret, and the operator is no admin. */
   readonly isLocked?: true;
   readonly lastMigration?: string;
+  /** After this revision, all its records have passed `lastMigration`. 0.7 does not send it. */
+  readonly migratedAt?: number;
   /** A presence keeps records in it. */
   readonly hasPresence?: true;
   /** Their names, if it has any. */
@@ -105,12 +107,17 @@ export function summariesOf(state: AppState, who: Identity): TableSummary[] {
     const isLocked = !maySeeSecrets(who) && state.secrets.hasTable(table.name);
     const triggers = state.triggers.declared.filter((each) => each.table === table.name);
     const lastMigration = table.migrations.at(-1)?.[0];
+    const progress =
+      lastMigration !== undefined && state.obstacleOf(table) === null
+        ? state.store.keys.get(ownKeys.migrations + table.name)
+        : null;
     return {
       name: table.name,
       count: countOf(state, ranges),
       indexes,
       ...(isLocked && { isLocked }),
       ...(lastMigration !== undefined && { lastMigration }),
+      ...(progress !== null && { migratedAt: revisionOf(progress) }),
       ...(triggers.length > 0 && { triggers: triggers.map(({ name }) => name) }),
     };
   });

@@ -101,6 +101,8 @@ export class RecordImport implements ImportJob {
   private readonly presence = new Map<string, number>();
   /** Those that the file has named so far. */
   private readonly tables = new Map<string, TableSummary>();
+  /** The tables whose migration a note has named. */
+  private readonly warned = new Set<string>();
   private readonly rest: Rest;
   private batchLines = maxBatch.lines;
   private last: Line | undefined;
@@ -238,8 +240,9 @@ export class RecordImport implements ImportJob {
     const { line, lastLine, row } = this.position;
     const bytes = this.options.restFile === undefined ? undefined : given.bytes();
     try {
-      const { table = this.options.table ?? '', key, record } = given.read();
+      const { table = this.options.table ?? '', key, record, deletedAt } = given.read();
       if (!this.tables.has(table)) this.onTable(table);
+      if (this.plainRows === undefined) this.warnOfMigration(table, deletedAt);
       if (!this.tables.get(table)?.hasPresence || !presenceKey.test(key)) {
         return { line, lastLine, row, bytes, edit: this.editOf(table, key, record) };
       }
@@ -255,11 +258,16 @@ export class RecordImport implements ImportJob {
   /** Runs before the first record of a table is sent. */
   private onTable(name: string): void {
     const table = this.options.tables?.find((each) => each.name === name);
-    if (table === undefined) return;
-    this.tables.set(name, table);
-    if (table.lastMigration === undefined || this.plainRows !== undefined) return;
+    if (table !== undefined) this.tables.set(name, table);
+  }
+
+  /** A record that was deleted after the last migration has passed it. Any other may be older. */
+  private warnOfMigration(name: string, deletedAt = 0): void {
+    const { lastMigration, migratedAt = Infinity } = this.tables.get(name) ?? {};
+    if (lastMigration === undefined || deletedAt > migratedAt || this.warned.has(name)) return;
+    this.warned.add(name);
     printNote(
-      `The table ${name} has passed the migration ${table.lastMigration}, and import runs none. ` +
+      `The table ${name} has passed the migration ${lastMigration}, and import runs none. ` +
         'Older records must come from rxraft rehearse --export.',
     );
   }

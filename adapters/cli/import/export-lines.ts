@@ -50,7 +50,7 @@ function exportedOf(line: string, given: string | undefined): KeyedRecord {
   if (table !== (output.table ?? table)) {
     throw new InputError(`its "table" is not ${table}: change it, or use rxraft import FILE`);
   }
-  return { table, key: output.key, record: fromTagged(output.record) };
+  return { table, key: output.key, record: fromTagged(output.record), deletedAt: output.deletedAt };
 }
 
 function jsonOf(line: string): unknown {

@@ -5,6 +5,8 @@ export interface KeyedRecord {
   readonly table?: string;
   readonly key: string;
   readonly record: unknown;
+  /** Only in a line of `export --deleted`: the revision of the deletion. */
+  readonly deletedAt?: number | undefined;
 }
 
 /** A reader itself throws only if it can't find the next row, as after a quote that stays open. */
