@@ -38,6 +38,8 @@ Each value gets its type from the table's schema, or from --types:
   json      a cell with JSON
 epoch-s, epoch-ms, ms, iso and bytes never come from the schema.
 Options name the columns as the file does, also those that you rename.
+A CSV header may differ from the fields and options in letter case. Its
+columns are matched only if the file would be refused as it is written.
 
 If the key's column is a number, 8.0 and 008 both give the key 8. If the schema
 lacks that column, the record does not store it. A repeated key is refused.

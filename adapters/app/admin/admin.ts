@@ -27,6 +27,7 @@ import type { Dismissal } from '../leader/trigger-entries.js';
 import { dismissCall } from '../leader/trigger-entries.js';
 import type { Caller } from '../model/users.js';
 import { callerOf, plainValues, serverFor } from '../model/users.js';
+import { neededFieldsOf } from './checks.js';
 import type { Edit, Edited, EditOptions } from './edits.js';
 import { editCall, importCall, maxEdits } from './edits.js';
 import { adminCodes, noSuchTable } from './errors.js';
@@ -76,13 +77,15 @@ export class Admin {
 
   /** The types of a table's fields, for an operator who may read some of its records. */
   schema(table: string): Promise<JsonSchema> {
-    const { state } = this.sessions.runtime;
+    const { state, runLimit } = this.sessions.runtime;
     return this.read({}, () => {
       this.ranges('schema', `${table}/`);
       const layout = state.tables.get(table);
       if (layout === undefined) throw noSuchTable(state, table);
       const tableDefaults = layout.defaults.map(([field]) => field);
-      return { ...jsonSchemaOf(layout.schema), tableDefaults };
+      let neededFields: string[] = [];
+      runLimit.watch(`the schema of ${table}`, () => (neededFields = neededFieldsOf(layout)));
+      return { ...jsonSchemaOf(layout.schema), tableDefaults, neededFields };
     });
   }
 

@@ -11,6 +11,7 @@ import { copyOf, countPaths, isSameRow, withDefaults } from '../data/rows.js';
 import { InvalidRecord, UnknownFields } from '../data/unknown-fields.js';
 import { AppError, codes } from '../wire/errors.js';
 import type { Schema } from '../model/schema.js';
+import { firstIssues, synchronous } from '../model/schema.js';
 import { adminCodes, keepUnknownHint } from './errors.js';
 
 /**
@@ -51,6 +52,18 @@ export function faultOf(table: TableLayout, record: unknown): string | null {
     return null;
   } catch (error) {
     return errorMessage(error).slice(0, 1000);
+  }
+}
+
+/** A schema can fill in a field that its JSON Schema requires, so this gives it an empty record. */
+export function neededFieldsOf(table: TableLayout): string[] {
+  try {
+    const result = table.schema?.['~standard'].validate(withDefaults(table, {}));
+    const issues = firstIssues(synchronous(result, 'a schema')?.issues ?? []);
+    return issues.flatMap(({ path }) => (path.length === 1 ? String(path[0]) : []));
+  } catch {
+    // An exception names no field.
+    return [];
   }
 }
 

@@ -18,6 +18,8 @@ export interface JsonSchema {
   readonly $ref?: string;
   /** Only at the root: the fields that have a value in the table's option `defaults`. */
   readonly tableDefaults?: readonly string[];
+  /** Only at the root: the fields that the schema has missed in an empty record. 0.7 lacks it. */
+  readonly neededFields?: readonly string[];
 }
 
 /** The documented properties of valibot's schemas. Each type has some of them. */

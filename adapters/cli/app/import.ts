@@ -5,7 +5,7 @@ import type { Edit } from '../../app/admin/edits.js';
 import { stoppingCodes } from '../../app/admin/edits.js';
 import { adminCodes } from '../../app/admin/errors.js';
 import type { TableSummary } from '../../app/admin/reads.js';
-import { requireRoom, toTagged } from '../../app/admin/record-text.js';
+import { parseRecord, requireRoom, toTagged } from '../../app/admin/record-text.js';
 import type { Fields } from '../../app/data/rows.js';
 import { presenceKey } from '../../app/leader/holders.js';
 import type { TriggerMode } from '../../app/model/migration.js';
@@ -165,7 +165,12 @@ export class RecordImport implements ImportJob {
     const { table, rows } = this.options;
     if (rows === undefined || table === undefined) return exportLines(input, table, this.position);
     const schema = await this.client.ask({ type: 'schema', table });
-    this.plainRows = new PlainRows(schema, rows, this.position);
+    const storedOf = async (key: string): Promise<unknown> => {
+      // The write that follows reports a forbidden key or a silent cluster.
+      const row = await this.client.ask({ type: 'get', table, key }).catch(() => null);
+      return row && parseRecord(row.record);
+    };
+    this.plainRows = new PlainRows(schema, rows, this.position, storedOf);
     return this.plainRows.read(input);
   }
 

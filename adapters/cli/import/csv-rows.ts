@@ -5,6 +5,7 @@ import { parse } from 'csv-parse/sync';
 import { maxJsonBytes } from '../../key-value/json-text.js';
 import { InputError } from '../input.js';
 import { utf8Text } from './encoding.js';
+import { foldCase } from './letter-case.js';
 import type { Position } from './position.js';
 import { quoted, refuse } from './scalars.js';
 
@@ -15,8 +16,6 @@ export interface Dialect {
   readonly delimiter: string;
   /** The header has a space after each delimiter. Such a space is no part of a cell. */
   readonly isSpaced: boolean;
-  /** The name of a column that the header must have. */
-  readonly key: string;
   /** The text that stands for NULL. */
   readonly nullText: string | undefined;
 }
@@ -63,7 +62,7 @@ const tooManyCells = `it has over ${maxCells} cells: look for a missing line bre
 /** Excel reads the delimiter from such a first line. */
 const sepLine = /^sep=[,;\t|][\r\n]/;
 
-/** Chooses the delimiter with which the header has the key's column. */
+/** Chooses the delimiter with which the header has the key's column, at best in the same case. */
 export function dialectOf(head: string, key: string, nullText: string | undefined): Dialect {
   const text = head.replace(sepLine, '');
   const headerOf = (delimiter: string[]): string[] => {
@@ -74,20 +73,26 @@ export function dialectOf(head: string, key: string, nullText: string | undefine
       return [];
     }
   };
-  for (const delimiter of [',', ';', '\t', '|']) {
-    const names = headerOf([`${delimiter} `, delimiter]);
-    if (!names.some((name) => name.trim() === key)) continue;
-    const isSpaced = names.length > 1 && headerOf([`${delimiter} `]).length === names.length;
-    return { delimiter, isSpaced, key, nullText };
+  for (const spell of [String, foldCase]) {
+    for (const delimiter of [',', ';', '\t', '|']) {
+      const names = headerOf([`${delimiter} `, delimiter]);
+      if (!names.some((name) => spell(name.trim()) === spell(key))) continue;
+      const isSpaced = names.length > 1 && headerOf([`${delimiter} `]).length === names.length;
+      return { delimiter, isSpaced, nullText };
+    }
   }
-  return { delimiter: /[,;\t|]/.exec(head)?.[0] ?? ',', isSpaced: false, key, nullText };
+  return { delimiter: /[,;\t|]/.exec(head)?.[0] ?? ',', isSpaced: false, nullText };
 }
 
-/** The input is UTF-8. Skips empty rows, and empty columns that have no name. */
+/**
+ * The input is UTF-8. Skips empty rows, and empty columns that have no name. `keyOf` gets the
+ * header, and resolves with the name of a column that it must have.
+ */
 export async function* csvRows(
   input: AsyncIterable<Buffer>,
   dialect: Dialect,
   position: Position,
+  keyOf: (names: readonly string[]) => Promise<string>,
 ): AsyncGenerator<CsvRow> {
   let rowOf: ((row: RawRow) => CsvRow) | undefined;
   for await (const rows of rawRows(input, dialect)) {
@@ -96,17 +101,23 @@ export async function* csvRows(
       position.lastLine = position.line + breaks;
       const isEmpty = row.record.every((cell) => /^[ \t]*$/.test(cell));
       if (!isEmpty && !(position.line === 1 && sepLine.test(row.raw))) {
-        if (rowOf === undefined) rowOf = readerOf(row, dialect);
-        else yield rowOf(row);
+        if (rowOf === undefined) {
+          const names = namesOf(row);
+          checkHeader(names, await keyOf(names));
+          rowOf = readerOf(row, names, dialect);
+        } else yield rowOf(row);
       }
       position.line = position.lastLine + 1;
     }
   }
 }
 
-/** Reads the header, and returns the reader of the rows below it. */
-function readerOf(first: RawRow, dialect: Dialect): (row: RawRow) => CsvRow {
-  const names = namesOf(first, dialect);
+/** Returns the reader of the rows below the header. */
+function readerOf(
+  first: RawRow,
+  names: readonly string[],
+  dialect: Dialect,
+): (row: RawRow) => CsvRow {
   const header = lineOf(first, dialect);
   return (row) => ({
     cells: () => cellsOf(row, names, dialect),
@@ -166,9 +177,12 @@ async function* rawRows(
   throw new InputError(`a quote is misplaced or not closed: ${quoteRule}`, { cause });
 }
 
-function namesOf({ record }: RawRow, { key }: Dialect): string[] {
+function namesOf({ record }: RawRow): string[] {
   if (record.length > maxCells) throw new InputError(tooManyCells);
-  const names = record.map((name) => decoded(name).trim());
+  return record.map((name) => decoded(name).trim());
+}
+
+function checkHeader(names: readonly string[], key: string): void {
   if (!names.includes(key)) {
     const found = names.slice(0, 20).map(quoted).join(', ');
     refuse(key, `is not among ${found}: begin the file with its header, or correct --key`);
@@ -178,7 +192,6 @@ function namesOf({ record }: RawRow, { key }: Dialect): string[] {
     if (name !== '' && seen.has(name)) refuse(name, 'is the name of two columns: rename one');
     seen.add(name);
   }
-  return names;
 }
 
 /** Finds the quotes in the raw text: the parser's `cast` tells them, too, but is much slower. */

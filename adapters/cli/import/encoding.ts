@@ -8,6 +8,8 @@ const headBytes = 64 << 10;
 
 export interface Utf8File {
   readonly head: string;
+  /** The head is not the whole file, and may end within a line. */
+  readonly isCut: boolean;
   /** The whole file, without a byte order mark. */
   readonly chunks: AsyncIterable<Buffer>;
 }
@@ -31,7 +33,7 @@ export async function openUtf8(input: AsyncIterable<Buffer>, encoding?: string):
     yield first.subarray(start);
     yield* rest;
   }
-  return { head, chunks: all() };
+  return { head, isCut: first.length >= headBytes, chunks: all() };
 }
 
 export function utf8Text(bytes: Buffer): string {

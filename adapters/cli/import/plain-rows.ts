@@ -1,14 +1,19 @@
 /** Makes records of the rows that another system has written. */
+import { Readable } from 'node:stream';
 import type { JsonSchema } from '../../app/model/json-schema.js';
 import type { Fields } from '../../app/data/rows.js';
+import { fieldOf } from '../../app/data/rows.js';
 import { errorMessage } from '../../errors.js';
 import { InputError } from '../input.js';
 import type { Cell, Cells } from './csv-rows.js';
 import { csvRows, dialectOf } from './csv-rows.js';
+import type { Utf8File } from './encoding.js';
 import { openUtf8 } from './encoding.js';
 import type { FileRow, KeyedRecord } from './file-row.js';
 import { jsonRows } from './json-rows.js';
+import { CaseMatch } from './letter-case.js';
 import type { Position } from './position.js';
+import { firstPosition } from './position.js';
 import type { RowFlags } from './row-flags.js';
 import { beyondIntegers, quoted, refuse, shortestOf } from './scalars.js';
 import { Shape } from './shape.js';
@@ -27,12 +32,12 @@ const quotesRemedy = `If ${emptyQuotes} means no value, give --null '${emptyQuot
 
 export class PlainRows {
   private readonly shape: Shape;
-  private readonly keyShape: Shape;
+  private keyShape = new Shape({});
   private readonly values: Values;
   private readonly typed = new Map<string, Shape>();
-  private readonly ignored: Set<string>;
+  private ignored = new Set<string>();
   /** The columns that an option names, and that no row has had so far. */
-  private readonly unseen: Set<string>;
+  private unseen = new Set<string>();
   private readonly lineOfKey = new Map<string, number>();
   private readonly notes = new Map<string, string>();
   private keyBytes = 0;
@@ -40,22 +45,16 @@ export class PlainRows {
   private isCsv = false;
   private header: Uint8Array = new Uint8Array();
 
+  /** `storedOf`: the record that the table has under a key. */
   constructor(
-    schema: JsonSchema,
-    private readonly flags: RowFlags,
+    private readonly schema: JsonSchema,
+    private flags: RowFlags,
     private readonly position: Position,
+    private readonly storedOf: (key: string) => Promise<unknown> = () => Promise.resolve(null),
   ) {
-    const { key, types = [], rename, ignore, keepUnknown } = flags;
     this.shape = new Shape(schema);
-    this.values = new Values(flags, keepUnknown ?? this.shape.isLoose);
-    for (const [name, type] of types) this.typed.set(name, this.shapeOf(name).withType(type));
-    this.ignored = new Set(ignore);
-    this.unseen = new Set([...this.ignored, ...this.typed.keys(), ...(rename?.keys() ?? [])]);
-    const isKept = rename?.has(key) || (this.typed.has(key) && (keepUnknown || this.shape.isLoose));
-    if (this.shape.field(key).isUndeclared && !isKept) this.ignored.add(key);
-    // An ignored column is not the field of the same name.
-    const isTyped = this.typed.has(key) || !this.ignored.has(key);
-    this.keyShape = isTyped ? this.shapeOf(key) : new Shape({});
+    this.values = new Values(flags, flags.keepUnknown ?? this.shape.isLoose);
+    this.useColumns(flags);
   }
 
   /** What the operator should know after the import. */
@@ -77,9 +76,12 @@ export class PlainRows {
 
   /** The position is that of the last row that it has yielded, or of the fault that it throws. */
   async *read(input: AsyncIterable<Buffer>): AsyncGenerator<FileRow> {
-    const { head, chunks } = await openUtf8(input, this.flags.encoding);
+    const file = await openUtf8(input, this.flags.encoding);
+    const { head, chunks } = file;
     this.isCsv = !/^\s*[[{]/.test(head);
-    yield* this.isCsv ? this.ofCsv(head, chunks) : this.ofJson(chunks);
+    yield* this.isCsv
+      ? this.ofCsv(head, chunks, (names) => this.matchCase(names, file))
+      : this.ofJson(chunks);
     this.isRead = true;
   }
 
@@ -90,6 +92,61 @@ export class PlainRows {
     if (value !== '')
       return timeRemedyOf(column, value, this.shape.field(field), types?.get(column));
     return this.isCsv && !this.flags.null && this.mayLackText(column) ? quotesRemedy : undefined;
+  }
+
+  private useColumns(flags: RowFlags): void {
+    const { key, types = [], rename, ignore, keepUnknown } = (this.flags = flags);
+    this.typed.clear();
+    for (const [name, type] of types) this.typed.set(name, this.shapeOf(name).withType(type));
+    this.ignored = new Set(ignore);
+    this.unseen = new Set([...this.ignored, ...this.typed.keys(), ...(rename?.keys() ?? [])]);
+    const isKept = rename?.has(key) || (this.typed.has(key) && (keepUnknown || this.shape.isLoose));
+    if (this.shape.field(key).isUndeclared && !isKept) this.ignored.add(key);
+    // An ignored column is not the field of the same name.
+    const isTyped = this.typed.has(key) || !this.ignored.has(key);
+    this.keyShape = isTyped ? this.shapeOf(key) : new Shape({});
+  }
+
+  /** Resolves with the column of the key. The result holds for all rows of the file. */
+  private async matchCase(names: readonly string[], file: Utf8File): Promise<string> {
+    // Without a list of the fields, the records would get the spelling of the file.
+    if (this.shape.names.size === 0) return this.flags.key;
+    const match = new CaseMatch(names, this.flags, this.shape);
+    if (match.isNeeded || (await this.refusesValueOf(match.unknownColumns, file))) {
+      this.useColumns(match.flags());
+      for (const name of names) this.unseen.delete(name);
+    }
+    return this.flags.key;
+  }
+
+  /** Whether the head of the file has a value that the table refuses as one of these fields. */
+  private async refusesValueOf(fields: readonly string[], file: Utf8File): Promise<boolean> {
+    const { schema, flags, shape } = this;
+    if (fields.length === 0 || flags.keepUnknown || shape.isLoose) return false;
+    const asWritten = new PlainRows(schema, flags, firstPosition());
+    for await (const { key, record } of asWritten.recordsOfHead(file)) {
+      const field = fields.find((each) => fieldOf(record, each) !== undefined);
+      // A record may keep an unknown field that it has already.
+      if (field !== undefined) return fieldOf(await this.storedOf(key), field) === undefined;
+    }
+    return false;
+  }
+
+  /** Skips invalid rows, which the import itself reports. */
+  private async *recordsOfHead({ head, isCut }: Utf8File): AsyncGenerator<KeyedRecord> {
+    const end = isCut ? Math.max(head.lastIndexOf('\n'), head.lastIndexOf('\r'), 0) : Infinity;
+    const chunks = Readable.from([Buffer.from(head.slice(0, end))]);
+    try {
+      for await (const row of this.ofCsv(head, chunks, () => Promise.resolve(this.flags.key))) {
+        try {
+          yield row.read();
+        } catch (error) {
+          if (!(error instanceof InputError)) throw error;
+        }
+      }
+    } catch (error) {
+      if (!(error instanceof InputError)) throw error;
+    }
   }
 
   private async *ofJson(chunks: AsyncIterable<Buffer>): AsyncGenerator<FileRow> {
@@ -112,13 +169,17 @@ export class PlainRows {
     }
   }
 
-  private async *ofCsv(head: string, chunks: AsyncIterable<Buffer>): AsyncGenerator<FileRow> {
+  private async *ofCsv(
+    head: string,
+    chunks: AsyncIterable<Buffer>,
+    keyOf: (names: readonly string[]) => Promise<string>,
+  ): AsyncGenerator<FileRow> {
     const { flags, values } = this;
     const dialect = dialectOf(head, flags.key, flags.null);
     // Where the decimal mark is a comma, spreadsheets use another delimiter.
     const mark = flags.decimal ?? (dialect.delimiter === ',' ? undefined : 'unknown');
     const convert: Convert<Cell> = (cell, shape) => values.ofCell(cell, shape, mark);
-    for await (const { cells, bytes, header } of csvRows(chunks, dialect, this.position)) {
+    for await (const { cells, bytes, header } of csvRows(chunks, dialect, this.position, keyOf)) {
       this.header = header;
       const read = (): KeyedRecord => {
         values.beginRow();

@@ -18,8 +18,9 @@ export class Shape {
   readonly isUndeclared: boolean;
   /** The schema says that it keeps the fields that it does not list. */
   readonly isLoose: boolean;
+  /** The fields that the schema lists. */
+  readonly names: ReadonlySet<string>;
   private readonly options: readonly JsonSchema[];
-  private readonly names: ReadonlySet<string>;
   private readonly tupleLength: number;
   /** Null stands for all undeclared fields. */
   private readonly parts = new Map<string | number | null, Shape>();
@@ -44,6 +45,11 @@ export class Shape {
     this.isLoose = this.options.some(({ additionalProperties }) => additionalProperties);
     this.names = new Set(this.options.flatMap(({ properties = {} }) => Object.keys(properties)));
     this.tupleLength = Math.max(0, ...this.options.map((each) => each.prefixItems?.length ?? 0));
+  }
+
+  /** Only for the root: the table refuses each record that lacks one of these. */
+  get neededFields(): string[] {
+    return this.root.neededFields?.filter((name) => this.field(name).isRequired) ?? [];
   }
 
   field(name: string): Shape {
