@@ -67,8 +67,13 @@ export class SteppedCluster<A extends App> extends AppCluster<A> {
     return ids.map((id) => this.start(id, app))[0] as LocalApp<Next>;
   }
 
-  /** Sends a frame of a page, and returns its value or the code of its error. */
-  async request(user: string, requestId: string, name: string, input?: unknown): Promise<unknown> {
+  /** Ends a node after the current turn. With `writeMs`, it loses the writes of that turn. */
+  crash(id: string): void {
+    this.virtual.schedule(() => this.sessions.get(id)?.node.stop$.next('halt'));
+  }
+
+  /** Sends a frame of a page to node b. `texts` gets the answer. */
+  send(user: string, requestId: string, name: string, input?: unknown) {
     const texts: string[] = [];
     const opened = this.sessions.get('b')?.open(callerOf(this.definition, user, false), {
       isBusy: false,
@@ -76,8 +81,14 @@ export class SteppedCluster<A extends App> extends AppCluster<A> {
       close: () => undefined,
     });
     opened?.session.receive({ id: 1, type: 'command', name, input, requestId });
+    return { texts, close: () => opened?.close() };
+  }
+
+  /** Sends a frame of a page, and returns its value or the code of its error. */
+  async request(user: string, requestId: string, name: string, input?: unknown): Promise<unknown> {
+    const { texts, close } = this.send(user, requestId, name, input);
     await this.until(() => texts.length > 0);
-    opened?.close();
+    close();
     const frame = JSON.parse(texts[0] ?? '') as Exclude<ServerFrame, { type: 'pong' }>;
     return frame.type === 'error' ? frame.error.code : frame.value;
   }

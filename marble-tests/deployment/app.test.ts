@@ -4,7 +4,6 @@ import { shuffleDuties } from '../replica/shuffled-duties.js';
 import { inMigration } from './app-code-faults.js';
 import { appScenarios, simulateSeats } from './app-scenarios.js';
 import { AppWorkload } from './app-workload.js';
-import type { Cluster } from './cluster.js';
 import type { WorkloadCluster } from './workload.js';
 import { simulateWorkload } from './workload.js';
 import { inCampaign, isCampaign, seeds } from '../search.js';
@@ -37,19 +36,11 @@ it('sends a mail whose task pauses after five lost leaders', async () => {
   expect(errors).toContainEqual(expect.stringMatching(/task mail .*leader was lost/));
 });
 
-it('postpones a due timer, and loses none, if a migration ends two leaders beside it', async () => {
+it.each(seeds)('blames no timer if a migration crashes the only node: seed %i', async (seed) => {
   const crash = (cluster: WorkloadCluster<AppWorkload>) => inMigration(cluster, 'crashing');
   const plan = { faults: { crash }, nodes: 1 };
-  const isPostponed = (text: string): boolean => /^command expire .*two leaders were/.test(text);
-  const workloads: AppWorkload[] = [];
-  const workloadOf = (cluster: Cluster): AppWorkload =>
-    (workloads[0] = Object.assign(new AppWorkload(cluster), { isExcused: isPostponed }));
-  // In about one run of nine, both crashes fall into a round of the timer.
-  for (let seed = 44; seed < 144 && !workloads[0]?.errors.some(isPostponed); seed += 1) {
-    await simulateWorkload(workloadOf, seed, 0, plan);
-  }
-  expect(workloads[0]?.errors).toSatisfy((errors: string[]) => errors.some(isPostponed));
-  expect(workloads[0]?.model.ledger.timers).toEqual(new Map());
+  const run = simulateWorkload((cluster) => new AppWorkload(cluster), seed, 0, plan);
+  await expect(run).resolves.toBeTypeOf('string');
 });
 
 describe.each(inCampaign(...seeds))('an app with seed %i', (seed) => {

@@ -4,7 +4,8 @@
  *
  * A round announces its work, stores a list of it, runs it, and deletes the list. So a list of an
  * earlier term names lost attempts. First attempts share a round. A second one has its own, so that
- * only the work that ends its process fails.
+ * only the work that ends its process fails. Migrations count their own losses, and wait for the
+ * end of such a round.
  */
 import { combineLatest, finalize } from 'rxjs';
 import type { Subscription } from 'rxjs';
@@ -58,6 +59,8 @@ export class AttemptRounds {
   private current: Round | null = null;
   private isBusy = false;
   private pauseMs = 0;
+  /** What waits for the stored round of a second attempt. Null: there is no such round. */
+  private afterSecond: (() => void)[] | null = null;
 
   constructor(
     private readonly leader: Leader,
@@ -77,6 +80,17 @@ export class AttemptRounds {
     if (!this.isBusy) this.begin();
   }
 
+  /** Whether the loss of this leader would count against work that has lost one before. */
+  get hasSecondAttempt(): boolean {
+    return this.afterSecond !== null;
+  }
+
+  /** Calls the function when the end of that round is applied, or its leader is deposed. */
+  afterSecondAttempt(resume: () => void): void {
+    if (this.afterSecond === null) resume();
+    else this.afterSecond.push(resume);
+  }
+
   /** The other work of the round has to wait for another one. */
   onSlowRun(ms: number): void {
     if (this.current === null) return;
@@ -85,6 +99,7 @@ export class AttemptRounds {
   }
 
   private begin(): void {
+    this.release();
     this.pauseMs = 0;
     this.isBusy = this.waiting.size > 0;
     if (!this.isBusy) return;
@@ -111,6 +126,7 @@ export class AttemptRounds {
     countLostRound(draft, term);
     const running: Running = { term, counts: [...this.fill(draft, round)] };
     draft.put(ownKeys.running, plainValues.encode(running));
+    if ([...round.lostAttempts.values()].some((lost) => lost > 0)) this.afterSecond ??= [];
     return round;
   }
 
@@ -141,12 +157,21 @@ export class AttemptRounds {
     })
       .pipe(finalize(() => announced.unsubscribe()))
       .subscribe({
-        next: () => leader.wait(this.pauseMs, () => this.begin()),
+        next: () => {
+          this.release();
+          leader.wait(this.pauseMs, () => this.begin());
+        },
         error: () => {
           if (leader.term() !== round.term) return this.begin();
           leader.wait(nodeTimes.retryMs, () => this.end(round, announced));
         },
       });
+  }
+
+  private release(): void {
+    const waiting = this.afterSecond ?? [];
+    this.afterSecond = null;
+    for (const resume of waiting) resume();
   }
 
   private take(requests: readonly Request[]): readonly Request[] {

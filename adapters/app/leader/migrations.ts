@@ -67,8 +67,10 @@ class Migrator {
     return defer(() => {
       let hasPaused = false;
       this.isSlow = false;
+      if (this.isOpen()) this.pipeline.firstBatches.expect(this.table);
       const pause$ = (result: StepResult): Observable<unknown> => {
         if ('records' in result) return EMPTY;
+        this.onTried();
         if ('awaited' in result) {
           const changed$ = merge(this.node.tracker.applied$, state.indexes.fillingChanged$);
           return changed$.pipe(startWith(0), filter(result.awaited), take(1));
@@ -79,7 +81,10 @@ class Migrator {
         return this.pause$(result.failure).pipe(finalize(() => (hasPaused = true)));
       };
       return atDeadlines(this.node, {
-        next: () => (this.hasWork() ? 0 : Infinity),
+        next: () => {
+          if (!this.isOpen()) this.onTried();
+          return this.hasWork() ? 0 : Infinity;
+        },
         changed$: state.indexes.fillingChanged$,
         now: state.now,
         onDue: () => this.steps$(hasPaused).pipe(switchMap(pause$)),
@@ -127,6 +132,7 @@ class Migrator {
       return { records: 0 };
     }
     if (!this.isOpen()) return { records: 0 };
+    this.pipeline.yieldToSecondAttempt();
     const { scheduler, tracker } = this.node;
     const slice = new TimeSlice(scheduler, nodeTimes.stepMs);
     const step = new MigrationStep(
@@ -141,9 +147,14 @@ class Migrator {
     return result;
   }
 
+  private onTried(): void {
+    this.pipeline.firstBatches.onTried(this.table);
+  }
+
   private onProgress(records: number): void {
     const { state, warn } = this.runtime;
     const now = this.node.scheduler.now();
+    if (records > 0) this.onTried();
     this.maxRecords = Math.min(records === 0 ? Infinity : 4 * records + 1, recordsPerBatch);
     if (!this.hasLogged(state.progressOf(this.table))) this.logTally();
     this.loggedAt ??= now;

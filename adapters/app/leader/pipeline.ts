@@ -23,6 +23,7 @@ import { Branch } from './branch.js';
 import { decodeList } from './calls.js';
 import { CodeRunner } from './code-runner.js';
 import type { Draft } from './draft.js';
+import { FirstBatches } from './first-batches.js';
 import type { Commit, Leader } from './leader.js';
 import type { Packed } from './transactions.js';
 import { packTransactions } from './transactions.js';
@@ -50,8 +51,16 @@ class NeedsRound extends Error {
   }
 }
 
+/** Ends a job that must not run during the round of a second attempt. */
+class AwaitsRound extends Error {
+  constructor() {
+    super('other work has a round of its own');
+  }
+}
+
 export class TransactionPipeline {
   readonly announcements: Announcements;
+  readonly firstBatches: FirstBatches = new FirstBatches();
   readonly commit$: Commit = <T>(work: (draft: Draft) => T) =>
     defer(() => promiseOf<T>((receiver) => this.run(work, receiver), this.leader.scheduler));
   /** Whether this node has begun work whose attempts are counted. */
@@ -104,6 +113,14 @@ export class TransactionPipeline {
       draft.allowSplit();
       if (draft.isLarge || this.runtime.commitsEach || slice.isOver) return;
     }
+  }
+
+  /**
+   * For a job whose code may end the process on each leader, but has no round. The job must not
+   * catch what this throws: it runs again when its crash can't fail the work of a round.
+   */
+  yieldToSecondAttempt(): void {
+    if (this.rounds.hasSecondAttempt) throw new AwaitsRound();
   }
 
   /** Runs code of the app within a job. Throws its exception, or an AppError `aborted`. */
@@ -232,6 +249,8 @@ export class TransactionPipeline {
   }
 
   private fail(job: Job, error: unknown): void {
+    if (error instanceof AwaitsRound)
+      return this.rounds.afterSecondAttempt(() => this.enqueue(job));
     if (!(error instanceof NeedsRound)) return job.receiver.reject(error);
     this.hasCountedWork = true;
     this.rounds.request(error.works, {

@@ -16,6 +16,7 @@ import {
   ignoreElements,
   merge,
   mergeMap,
+  of,
   Subject,
   switchMap,
   take,
@@ -161,13 +162,23 @@ export class Tasks {
         this.wake$.next();
       };
       this.running.add(key);
-      yield this.commit((draft) => this.claimInTurn(draft, key)).pipe(
+      yield this.ready(key).pipe(
+        switchMap(() => this.commit((draft) => this.claimInTurn(draft, key))),
         switchMap(({ claimed, mayBlock }) =>
           claimed ? this.attempt([key, claimed], mayBlock) : EMPTY,
         ),
         tap({ complete }),
       );
     }
+  }
+
+  /** A migration may have ended the leader of the task's last attempt. */
+  private ready(key: string): Observable<unknown> {
+    const { firstBatches } = this.pipeline;
+    if (!firstBatches.isAwaited) return of(null);
+    const reader = new Reader(this.runtime.state);
+    const timer = timersOf(reader).get(key);
+    return timer && lostAttempts(reader, timer) > 0 ? firstBatches.tried$ : of(null);
   }
 
   private claimInTurn(draft: Draft, key: string): Outcome {
