@@ -10,7 +10,7 @@ import type { LogIndex, NodeId } from '../../lib/position.js';
 import { isInDiagram } from '../clock/turn-scheduler.js';
 import { stripControlChars } from '../codec/text.js';
 import { errorMessage } from '../errors.js';
-import type { NetworkEvent } from './network.js';
+import type { NetworkEvent, TrafficObserver } from './network.js';
 
 /** A fault counts as lasting if it occurs this often while the follower gets no new entry. */
 const repetitions = 3;
@@ -36,7 +36,7 @@ interface Replication {
   drop?: { readonly at: number; readonly text: string };
 }
 
-export class LastingFaults {
+export class LastingFaults implements TrafficObserver {
   private readonly peers = new Map<NodeId, Replication>();
   /** The receivers of this node's messages, since a message has last arrived. */
   private readonly unanswered = new Set<NodeId>();

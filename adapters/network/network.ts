@@ -20,7 +20,6 @@ import type { Message } from '../../lib/message.js';
 import type { NodeId, Term } from '../../lib/position.js';
 import type { Codec } from '../codec/values.js';
 import { framesOf } from '../codec/messages.js';
-import type { LastingFaults } from './lasting-faults.js';
 
 /** The connections of a node, for one subscription of its network. */
 export interface Transport<C, S> {
@@ -33,6 +32,13 @@ export interface Transport<C, S> {
   readonly close?: () => void;
 }
 
+/** Follows the messages and events of a network. */
+export interface TrafficObserver {
+  onSent(to: readonly NodeId[], message: Message): void;
+  onReceived(message: Message): void;
+  onEvent(event: NetworkEvent): void;
+}
+
 /**
  * The network operator on a transport. `open` gets a function to report events. That function never
  * throws: an error of `onEvent` becomes the network's, like that of a message that can't be
@@ -43,7 +49,7 @@ export function networkOperator<C, S>(
     readonly codec: Codec<Message<C>>;
     readonly maxFrameBytes: number;
     readonly onEvent: ((event: NetworkEvent) => void) | undefined;
-    readonly faults: LastingFaults;
+    readonly faults: TrafficObserver;
   },
   open: (report: (event: NetworkEvent) => void) => Transport<C, S>,
 ): OperatorFunction<NetworkAction<C, S>, NetworkInput<C, S>> {

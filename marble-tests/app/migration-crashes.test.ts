@@ -3,7 +3,6 @@ import type { SchedulerLike } from 'rxjs';
 import { delay, firstValueFrom, NEVER, timer } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import type { App } from '../../adapters/app/index.js';
 import { defineApp, table } from '../../adapters/app/index.js';
 import { Announcements } from '../../adapters/app/leader/announcements.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
@@ -63,7 +62,7 @@ async function deploy(ids: string[], kind: (typeof kinds)[number], culprit: 'mig
     });
   };
   const disks = Object.fromEntries(ids.map((id) => [id, writeMs]));
-  const cluster: SteppedCluster<App> = new SteppedCluster(version(), { ids, writeMs: disks });
+  const cluster = new SteppedCluster(version(), { ids, writeMs: disks });
   await cluster.request('ann', 'first', 'prepare');
   await cluster.settle(cluster.stop());
   prolongRounds(cluster.virtual);

@@ -45,7 +45,7 @@ function start(
   const { recovered, storage } = memoryStore<readonly string[], number>();
   const reducer = (count: number, text: string) => ({ state: count + 1, result: text });
   const machine = stateMachine({ reducer, initialState: 0, snapshotEvery: { entries: 10 } });
-  const network = channelNetwork({
+  const network = channelNetwork<readonly string[], number>({
     cluster: 'c',
     id,
     commands: valueCodec(),
