@@ -76,4 +76,14 @@ export const releasesWithTriggers = all.slice(4);
 export const releasesWithRooms = all.slice(4);
 /** 0.6 and later: they also have the relay, `rxraft hold`, and the alarm for a lost archive. */
 export const releasesWithRelay = all.slice(5);
+/** 0.7 and later: they also have snapshots by codec, `export --deleted`, and branded errors. */
+export const releasesWithStateCodec = all.slice(6);
 export const current = new Version('current', fileURLToPath(new URL('../../', import.meta.url)));
+
+/** Each of these releases with this version, in both orders. */
+export function bothWays(versions: readonly Version[]): { from: Version; to: Version }[] {
+  return versions.flatMap((release) => [
+    { from: release, to: current },
+    { from: current, to: release },
+  ]);
+}
