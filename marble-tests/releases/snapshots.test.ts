@@ -283,9 +283,11 @@ describe.each(bothWays(releasesWithStateCodec))('from $from.number to $to.number
     };
     const folder = newPlace();
     const founder = await enter(from, folder, true);
-    // A room keeps 256 KiB of its log, so a newcomer can't get the first moves from there.
-    const padding = '.'.repeat(150_000);
-    await dispatchWords((word) => founder.game.dispatch({ word, padding }), founder.actions);
+    // A room keeps 256 KiB of its log, so a newcomer can't get the first move from there. The
+    // other moves are small, because a leader of 0.7 on diskStore sends only the last 256 KiB.
+    const move = (word: string) =>
+      founder.game.dispatch({ word, padding: word === words[0] ? '.'.repeat(300_000) : '' });
+    await dispatchWords(move, founder.actions);
     await founder.close();
 
     const host = await enter(to, folder, true);
