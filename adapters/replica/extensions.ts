@@ -18,7 +18,7 @@ export interface Extensions {
   readonly Administration?: typeof Administration;
   /** Answers `watch`, `subscribe` and `backup`, and keeps the last commands for them. */
   readonly watches?: typeof watches;
-  /** A store with a `reader` needs it, and a machine with a `file`, a `loader` or ranks. */
+  /** Uses the `reader` of a store. A machine with a `file`, a `loader` or ranks needs it. */
   readonly largeData?: LargeData;
   /** Default: the node knows only the addresses in its applied log. */
   readonly addresses?: Addresses;

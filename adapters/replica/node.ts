@@ -68,7 +68,8 @@ export function buildNode<S>(
       : options.priority;
   const core = coreOf(
     { ...options, priority },
-    store,
+    // Only `largeData` reads unloaded entries again for a follower.
+    largeData ? store : { recovered },
     () => Math.min(log.appliedIndex, filed?.keeper.neededIndex ?? Infinity),
     parts.commitAwaited$,
   );
@@ -95,7 +96,7 @@ export function buildNode<S>(
   const snapshotCheck$ = checkpoint && largeData?.checkSnapshot(parts, store, state);
   const { steering, archiver } = options;
   const crash$ = steering?.crash$.pipe(tap(() => tracker.phase$.next('ended'))) ?? EMPTY;
-  // The cast is safe: only a store with a `reader` leads to placeholders.
+  // The cast is safe: only `largeData` leads to placeholders.
   const loading = largeData
     ? pipe(largeData.loadOutgoingEntries<S>(reader), network)
     : (network as Adapters<Batch, S>['network']);
