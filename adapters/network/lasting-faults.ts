@@ -20,7 +20,7 @@ const silenceMs = 10_000;
 /** On a shared channel, each frame can name another sender. */
 const maxPeers = 64;
 
-export interface FaultSettings {
+interface FaultSettings {
   readonly id: NodeId;
   readonly scheduler: SchedulerLike;
   /** A program that gets the events reports them itself. */
@@ -36,7 +36,15 @@ interface Replication {
   drop?: { readonly at: number; readonly text: string };
 }
 
-export class LastingFaults implements TrafficObserver {
+/** `silenceCauses`: what to check if no peer answers on this kind of network. */
+export function lastingFaults(
+  settings: FaultSettings,
+  silenceCauses: string,
+): TrafficObserver | null {
+  return settings.onEvent === undefined ? new LastingFaults(settings, silenceCauses) : null;
+}
+
+class LastingFaults implements TrafficObserver {
   private readonly peers = new Map<NodeId, Replication>();
   /** The receivers of this node's messages, since a message has last arrived. */
   private readonly unanswered = new Set<NodeId>();
@@ -45,30 +53,21 @@ export class LastingFaults implements TrafficObserver {
   private lastCause: string | null = null;
   private isUnsendable = false;
 
-  /** `silenceCauses`: what to check if no peer answers on this kind of network. */
   constructor(
     private readonly settings: FaultSettings,
     private readonly silenceCauses: string,
   ) {}
 
-  /** Runs `prepare`, which gets a snapshot ready. If it throws, each later try would throw too. */
-  preparing<T>(prepare: () => T): T {
-    try {
-      return prepare();
-    } catch (error) {
-      if (!this.isUnsendable && this.settings.onEvent === undefined) {
-        console.warn(
-          `rxraft: ${this.settings.id} can't send its snapshot (${errorMessage(error)}), so a node ` +
-            'stays behind. See the options snapshots and maxSnapshotBytes of its network',
-        );
-      }
-      this.isUnsendable = true;
-      throw error;
-    }
+  onUnsendable(error: unknown): void {
+    if (this.isUnsendable) return;
+    this.isUnsendable = true;
+    console.warn(
+      `rxraft: ${this.settings.id} can't send its snapshot (${errorMessage(error)}), so a node ` +
+        'stays behind. See the options snapshots and maxSnapshotBytes of its network',
+    );
   }
 
   onSent(to: readonly NodeId[], message: Message): void {
-    if (this.settings.onEvent !== undefined) return;
     const now = this.settings.scheduler.now();
     const before = this.silentMs;
     // A pause of this process is no silence of the peers.
@@ -85,13 +84,11 @@ export class LastingFaults implements TrafficObserver {
   }
 
   onReceived(message: Message): void {
-    if (this.settings.onEvent !== undefined) return;
     this.endSilence();
     this.onMessage(message.from, message);
   }
 
   onEvent(event: NetworkEvent): void {
-    if (this.settings.onEvent !== undefined) return;
     if (event.type === 'disconnected') {
       this.lastCause = `${event.to} at ${event.address}: ${event.cause}`;
     } else if (event.type === 'transferFailed' && !this.isUnsendable) {

@@ -7,7 +7,12 @@ import { priorities } from './duties/loading.js';
 import { openStateFile } from './file/checkpoint.js';
 import { filedState } from './file/filed-state.js';
 import { checkSnapshot } from './file/snapshot-check.js';
-import { loadOutgoingEntries, unloadWaitingEntries } from './operators/unloading.js';
+import {
+  loadEntriesToApply,
+  loadOutgoingEntries,
+  unloading,
+  unloadWaitingEntries,
+} from './operators/unloading.js';
 import { loadStoredState } from './state/stored-state.js';
 
 export const largeData = {
@@ -17,6 +22,8 @@ export const largeData = {
   checkSnapshot,
   startPriority,
   priorities,
+  unloading,
+  loadEntriesToApply,
   unloadWaitingEntries,
   loadOutgoingEntries,
 };

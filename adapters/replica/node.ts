@@ -68,8 +68,8 @@ export function buildNode<S>(
       : options.priority;
   const core = coreOf(
     { ...options, priority },
-    // Only `largeData` reads unloaded entries again for a follower.
-    largeData ? store : { recovered },
+    store,
+    reader && largeData?.unloading(!!options.trace),
     () => Math.min(log.appliedIndex, filed?.keeper.neededIndex ?? Infinity),
     parts.commitAwaited$,
   );

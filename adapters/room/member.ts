@@ -23,7 +23,8 @@ import { ticks } from '../clock/ticks.js';
 import { fingerprintOf } from '../codec/fingerprint.js';
 import { byteCodec } from '../codec/values.js';
 import { Overloaded } from '../errors.js';
-import { channelNetwork } from '../network/channel/channel-network.js';
+import { networkOnChannels } from '../network/channel/assemble.js';
+import { channelSettingsOf } from '../network/channel/options.js';
 import type { Link } from '../network/channel/link.js';
 import type { NetworkEvent } from '../network/network.js';
 import type { Replica } from '../reducer/options.js';
@@ -97,16 +98,19 @@ export class RunningMember<State, Command, Result> {
       initialVoters: isFounder ? [id] : [],
       snapshotEvery: settings.snapshotEvery ?? { entries: 1000, bytes: logBytes },
       clock: settings.clock ?? idleClock(() => this.isIdle, scheduler),
-      network: channelNetwork({
-        id,
-        scheduler,
-        cluster: name,
-        channels: this.presence.around(link.channel$),
-        commands: byteCodec,
-        snapshots: byteCodec,
-        probeMs: { minimum: tickMs, maximum: tickMs },
-        onEvent: (event) => this.onNetworkEvent(event),
-      }),
+      network: networkOnChannels(
+        channelSettingsOf({
+          id,
+          scheduler,
+          cluster: name,
+          channels: this.presence.around(link.channel$),
+          commands: byteCodec,
+          snapshots: byteCodec,
+          probeMs: { minimum: tickMs, maximum: tickMs },
+        }),
+        (event) => this.onNetworkEvent(event),
+        null,
+      ),
       steering: {
         duty: (node) => this.run(node),
         limits: { trailingBytes: logBytes },

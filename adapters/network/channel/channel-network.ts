@@ -5,22 +5,17 @@
  * On a shared channel, each participant can post with any sender. On a channel to one peer, each
  * frame must come from that peer.
  */
-import type { OperatorFunction } from 'rxjs';
 import { Observable, from, map } from 'rxjs';
-import type { NetworkAction } from '../../../lib/action.js';
-import type { NetworkInput } from '../../../lib/input.js';
 import type { NodeId } from '../../../lib/position.js';
-import { messageCodec } from '../../codec/messages.js';
-import { LastingFaults } from '../lasting-faults.js';
-import { networkOperator } from '../network.js';
-import { listen } from './incoming.js';
+import { stateCodec } from '../../codec/state-codec.js';
+import type { Codec } from '../../codec/values.js';
+import { lastingFaults } from '../lasting-faults.js';
+import type { ChannelNetwork } from './assemble.js';
+import { networkOnChannels } from './assemble.js';
 import type { Channel, ChannelNetworkOptions, PeerChannel } from './options.js';
 import { channelSettingsOf } from './options.js';
-import { PacedSender } from './pacing.js';
-import { transferSnapshot } from './snapshot.js';
-import type { PeerStreams } from './streams.js';
-import { ChannelStreams } from './streams.js';
 
+export type { ChannelNetwork } from './assemble.js';
 export { EntryTooLarge } from '../../codec/messages.js';
 export { initialVotersOf } from '../network.js';
 export type { NetworkEvent, UnsentReason } from '../network.js';
@@ -29,14 +24,6 @@ export { subjectChannel } from './subject-channel.js';
 export type { SubjectChannelOptions, TextSubject } from './subject-channel.js';
 export { webSocketChannel } from './websocket-channel.js';
 export type { WebSocketChannelOptions } from './websocket-channel.js';
-
-export interface ChannelNetwork<C, S> extends OperatorFunction<
-  NetworkAction<C, S>,
-  NetworkInput<C, S>
-> {
-  /** A `customReplica` forwards requests on these. After a `pipe`, pass them as its `streams`. */
-  readonly streams?: PeerStreams;
-}
 
 /**
  * The network adapter of one node. Faults of peers and lost messages are reported to `onEvent`, and
@@ -63,28 +50,21 @@ export interface ChannelNetwork<C, S> extends OperatorFunction<
  * ```
  */
 export function channelNetwork<C, S>(options: ChannelNetworkOptions<C, S>): ChannelNetwork<C, S> {
-  const settings = channelSettingsOf(options);
-  const { commands, maxFrameBytes } = settings;
-  const codec = messageCodec(commands);
-  const streams = new ChannelStreams();
-  const faults = new LastingFaults(settings, silenceCauses);
-  const network = networkOperator<C, S>(
-    { codec, maxFrameBytes, onEvent: options.onEvent, faults },
-    (report) => {
-      const sender = new PacedSender(settings, report, codec);
-      const detach = streams.attach(sender);
-      return {
-        send: (to, bytes, message) => sender.sendMessage(to, bytes, message),
-        transfer: (install) => transferSnapshot(install, sender, settings, report, faults),
-        input$: listen(sender, streams, settings, report),
-        close: () => {
-          detach();
-          sender.close();
-        },
-      };
-    },
-  );
-  return Object.assign(network, { streams });
+  const settings = channelSettingsOf({ ...options, snapshots: snapshotCodecOf(options) });
+  return networkOnChannels(settings, options.onEvent, lastingFaults(settings, silenceCauses));
+}
+
+/** With the files of a `diskStore`, a cluster works until a node needs a snapshot. */
+function snapshotCodecOf<C, S>({ id, snapshots }: ChannelNetworkOptions<C, S>): Codec<S> {
+  if (!('describe' in Object(snapshots)) || 'encode' in Object(snapshots))
+    return stateCodec(snapshots);
+  const fault =
+    "channelNetwork can't send files: pass a codec such as valueCodec() as snapshots, here and to diskStore";
+  console.warn(`rxraft: a node that falls far behind ${id} will stay behind, because ${fault}`);
+  const refuse = (): never => {
+    throw new TypeError(fault);
+  };
+  return { encode: refuse, decode: refuse };
 }
 
 const silenceCauses =

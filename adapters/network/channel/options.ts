@@ -4,7 +4,6 @@ import { asyncScheduler } from 'rxjs';
 import type { NodeId } from '../../../lib/position.js';
 import type { Codec } from '../../codec/values.js';
 import { crc32 } from '../../codec/checksum.js';
-import { stateCodec } from '../../codec/state-codec.js';
 import type { NetworkEvent } from '../network.js';
 import { checkNetworkSettings } from '../network.js';
 
@@ -94,7 +93,6 @@ export function channelSettingsOf<C, S>(
 ): ChannelSettings<C, S> {
   const settings: ChannelSettings<C, S> = {
     ...options,
-    snapshots: snapshotCodecOf(options),
     voters: options.initialVoters === undefined ? null : digestOf(options.initialVoters),
     maxFrameBytes: options.maxFrameBytes ?? 16 << 20,
     maxBufferedBytes: options.maxBufferedBytes ?? 32 << 20,
@@ -108,19 +106,6 @@ export function channelSettingsOf<C, S>(
   };
   checkNetworkSettings(settings, { probeMs: settings.probeMs });
   return settings;
-}
-
-/** With the files of a `diskStore`, a cluster works until a node needs a snapshot. */
-function snapshotCodecOf<C, S>({ id, snapshots }: ChannelNetworkOptions<C, S>): Codec<S> {
-  if (!('describe' in Object(snapshots)) || 'encode' in Object(snapshots))
-    return stateCodec(snapshots);
-  const fault =
-    "channelNetwork can't send files: pass a codec such as valueCodec() as snapshots, here and to diskStore";
-  console.warn(`rxraft: a node that falls far behind ${id} will stay behind, because ${fault}`);
-  const refuse = (): never => {
-    throw new TypeError(fault);
-  };
-  return { encode: refuse, decode: refuse };
 }
 
 /**

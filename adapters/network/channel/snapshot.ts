@@ -3,8 +3,8 @@ import type { Observable } from 'rxjs';
 import { catchError, concat, defer, ignoreElements, timer } from 'rxjs';
 import { packSnapshot } from '../../codec/entries.js';
 import { errorMessage } from '../../errors.js';
-import type { LastingFaults } from '../lasting-faults.js';
-import type { InstallSnapshot, NetworkEvent } from '../network.js';
+import type { InstallSnapshot, NetworkEvent, TrafficObserver } from '../network.js';
+import { preparing } from '../network.js';
 import type { Content } from './frames.js';
 import type { ChannelSettings } from './options.js';
 import type { ChannelSender } from './outgoing.js';
@@ -26,7 +26,7 @@ export function transferSnapshot<C, S>(
   sender: ChannelSender,
   settings: ChannelSettings<C, S>,
   report: (event: NetworkEvent) => void,
-  faults: LastingFaults,
+  faults: TrafficObserver | null,
 ): Observable<never> {
   const { handshakeTimeoutMs, id, scheduler, stallTimeoutMs } = settings;
   const post = (contentOf: (ask: number) => Content): Observable<never> =>
@@ -34,7 +34,7 @@ export function transferSnapshot<C, S>(
       ? new PartWriter(to, sender, settings).transfer('snapshot', [contentOf(sender.nextAsk())])
       : sender.ask(to, contentOf, stallTimeoutMs, [0]);
   return defer(() => {
-    const bytes = faults.preparing(() => {
+    const bytes = preparing(faults, () => {
       const packed = packSnapshot(snapshot, settings.snapshots);
       if (packed.length > settings.maxSnapshotBytes) throw new Error('too large');
       return packed;

@@ -39,9 +39,8 @@ import {
   isSnapshotLost,
   outgoingOf,
 } from '../../codec/snapshot-store.js';
-import type { LastingFaults } from '../lasting-faults.js';
-import type { InstallSnapshot } from '../network.js';
-import { backoffMs } from '../network.js';
+import type { InstallSnapshot, TrafficObserver } from '../network.js';
+import { backoffMs, preparing } from '../network.js';
 import { decodeControlFrame } from './handshake.js';
 import type { Settings } from './options.js';
 import { dial } from './outgoing.js';
@@ -63,7 +62,7 @@ const digests = valueCodec<string>();
 export function transferSnapshot<C, S>(
   install: InstallSnapshot<C, S>,
   settings: Settings<C, S>,
-  faults: LastingFaults,
+  faults: TrafficObserver | null,
 ): Observable<never> {
   const { maxSnapshotBytes, peers, report, scheduler, snapshots, stallTimeoutMs: each } = settings;
   const { to, snapshot } = install;
@@ -73,7 +72,7 @@ export function transferSnapshot<C, S>(
     const address = peers(to);
     if (to === settings.id) throw new Error('the receiver is this node');
     if (address === undefined) throw new Error('its address is not known');
-    const outgoing = faults.preparing(() => {
+    const outgoing = preparing(faults, () => {
       const prepared = outgoingOf(snapshots, snapshot.data);
       const { bytes } = prepared;
       if (bytes > maxSnapshotBytes) {

@@ -15,7 +15,7 @@ import { messageCodec } from '../../codec/messages.js';
 import type { SnapshotStore } from '../../codec/snapshot-store.js';
 import { encodedSnapshots } from '../../codec/snapshot-store.js';
 import type { Codec } from '../../codec/values.js';
-import { LastingFaults } from '../lasting-faults.js';
+import { lastingFaults } from '../lasting-faults.js';
 import { networkOperator } from '../network.js';
 import { Group, joinServer, serverOfSockets } from './group.js';
 import { acceptor } from './incoming.js';
@@ -70,7 +70,7 @@ export function websocketNetwork<C, S>(
   const { commands, maxFrameBytes } = defaulted;
   // Short messages share Node's pool: a new ArrayBuffer for each takes longer than encoding it.
   const codec = messageCodec(commands, (length) => Buffer.allocUnsafe(length));
-  const faults = new LastingFaults(defaulted, silenceCauses);
+  const faults = lastingFaults(defaulted, silenceCauses);
   return networkOperator({ codec, maxFrameBytes, onEvent: options.onEvent, faults }, (report) => {
     const settings: Settings<C, S> = { ...defaulted, report };
     const receiver = new SnapshotReceiver(settings.snapshots, settings.maxSnapshotBytes);

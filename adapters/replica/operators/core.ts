@@ -2,6 +2,7 @@
 import type { OperatorFunction } from 'rxjs';
 import { Observable, tap } from 'rxjs';
 import type { Action } from '../../../lib/action.js';
+import type { Unload } from '../../../lib/config.js';
 import type { Input } from '../../../lib/input.js';
 import { Node } from '../../../lib/node.js';
 import type { LogIndex } from '../../../lib/position.js';
@@ -14,15 +15,12 @@ import { unpackBatch } from '../requests/command-log.js';
 import { batchCommitNotifications } from './commit-batching.js';
 import type { NodeOptions, ReplicaStore } from '../options.js';
 import type { Batch } from './unloading.js';
-import { digestOfBatch, placeholderOf } from './unloading.js';
+import { digestOfBatch } from './unloading.js';
 
 type Bytes = Uint8Array;
 
 /** A recording costs little because its lines are written in bulk. */
 const recordingDelayMs = 200;
-
-/** The applied batches that stay in memory, for followers that are a little behind. */
-const keepBytes = 256 << 10;
 
 export type Consensus<S> = OperatorFunction<Input<Batch, S>, Action<Batch, S>>;
 
@@ -34,6 +32,7 @@ export interface Core<S> extends Consensus<S> {
 export function coreOf<S>(
   options: NodeOptions,
   { recovered, reader }: Pick<ReplicaStore<S>, 'recovered' | 'reader'>,
+  unload: Unload<Batch> | undefined,
   appliedIndex: () => LogIndex,
   commitAwaited$?: Observable<void>,
 ): Core<S> {
@@ -41,14 +40,13 @@ export function coreOf<S>(
   const { trace, record: write, recordValues, machine } = options;
   const sizeOf = (batch: Batch): number => batch.length;
   const voters = initialVoters.length > 0 ? { initialVoters } : {};
-  const unload = { keepBytes, placeholderOf: (batch: Batch) => placeholderOf(batch, !!trace) };
   const limits = options.steering && { limits: options.steering.limits };
   const config = {
     ...recovered,
     id,
     ...voters,
     ...limits,
-    ...(reader && { unload }),
+    ...(unload && { unload }),
     sizeOf,
     priority,
   };
@@ -61,7 +59,7 @@ export function coreOf<S>(
     return (node = recorder?.create(valid) ?? new Node(valid));
   });
   const updateRetention = (): void =>
-    reader?.retainAfter(Math.min(node.compactedIndex, appliedIndex()));
+    unload && reader?.retainAfter(Math.min(node.compactedIndex, appliedIndex()));
   const observed = traced(
     scheduler === null
       ? core

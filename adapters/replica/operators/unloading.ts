@@ -6,6 +6,7 @@
 import type { MonoTypeOperatorFunction, OperatorFunction } from 'rxjs';
 import { map, Observable } from 'rxjs';
 import type { NetworkAction, StateMachineAction } from '../../../lib/action.js';
+import type { Unload } from '../../../lib/config.js';
 import type { LogEntries } from '../../../lib/entries.js';
 import { lastIndex } from '../../../lib/entries.js';
 import { ensure } from '../../../lib/invariant.js';
@@ -30,6 +31,14 @@ type LoadedEntries = LogEntries<Uint8Array>;
 export function placeholderOf(batch: Batch, isTraced: boolean): Placeholder {
   if (isPlaceholder(batch)) return batch;
   return { length: batch.length, digest: isTraced ? fingerprint(batch) : '' };
+}
+
+/** The applied batches that stay in memory, for followers that are a little behind. */
+const keepBytes = 256 << 10;
+
+/** The option `unload` of the core. The node must then have `loadOutgoingEntries` too. */
+export function unloading(isTraced: boolean): Unload<Batch> {
+  return { keepBytes, placeholderOf: (batch) => placeholderOf(batch, isTraced) };
 }
 
 export function isPlaceholder(batch: Batch | undefined): batch is Placeholder {

@@ -14,7 +14,6 @@ import type { LargeData } from '../large-data.js';
 import { maxTrailerBytes } from '../machine.js';
 import type { NodeParts } from '../node-parts.js';
 import type { Batch } from '../operators/unloading.js';
-import { loadEntriesToApply } from '../operators/unloading.js';
 import type { NodeOptions, ReplicaStore } from '../options.js';
 import type { LogItem } from '../requests/command-log.js';
 import { packBatch, sizeOfItem, unpackBatch } from '../requests/command-log.js';
@@ -79,7 +78,7 @@ export function nodeState<S>(
     },
     trailerBytes: machine.trailer ? maxTrailerBytes : 0,
     unpack: (batch) => unpackBatch(batch as Bytes),
-    loadEntries: (entries) => loadEntriesToApply(entries, store.reader),
+    loadEntries: (entries) => largeData?.loadEntriesToApply(entries, store.reader) ?? entries,
     save: () => saved.save(),
     load: (snapshot) => saved.load(snapshot).then(() => replicated),
     check: machine.replay,

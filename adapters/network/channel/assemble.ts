@@ -1,0 +1,45 @@
+/** Joins the parts of the network over channels. A room starts here, so its page has no warnings. */
+import type { OperatorFunction } from 'rxjs';
+import type { NetworkAction } from '../../../lib/action.js';
+import type { NetworkInput } from '../../../lib/input.js';
+import { messageCodec } from '../../codec/messages.js';
+import type { NetworkEvent, TrafficObserver } from '../network.js';
+import { networkOperator } from '../network.js';
+import { listen } from './incoming.js';
+import type { ChannelSettings } from './options.js';
+import { PacedSender } from './pacing.js';
+import { transferSnapshot } from './snapshot.js';
+import type { PeerStreams } from './streams.js';
+import { ChannelStreams } from './streams.js';
+
+export interface ChannelNetwork<C, S> extends OperatorFunction<
+  NetworkAction<C, S>,
+  NetworkInput<C, S>
+> {
+  /** A `customReplica` forwards requests on these. After a `pipe`, pass them as its `streams`. */
+  readonly streams?: PeerStreams;
+}
+
+export function networkOnChannels<C, S>(
+  settings: ChannelSettings<C, S>,
+  onEvent: ((event: NetworkEvent) => void) | undefined,
+  faults: TrafficObserver | null,
+): ChannelNetwork<C, S> {
+  const { commands, maxFrameBytes } = settings;
+  const codec = messageCodec(commands);
+  const streams = new ChannelStreams();
+  const network = networkOperator<C, S>({ codec, maxFrameBytes, onEvent, faults }, (report) => {
+    const sender = new PacedSender(settings, report, codec);
+    const detach = streams.attach(sender);
+    return {
+      send: (to, bytes, message) => sender.sendMessage(to, bytes, message),
+      transfer: (install) => transferSnapshot(install, sender, settings, report, faults),
+      input$: listen(sender, streams, settings, report),
+      close: () => {
+        detach();
+        sender.close();
+      },
+    };
+  });
+  return Object.assign(network, { streams });
+}
