@@ -55,7 +55,6 @@ export function pack(value: unknown): Uint8Array {
  * that are copied at once: new buffers trigger garbage collections.
  */
 export function packTemporary(value: unknown): Uint8Array {
-  if (packsUntilCheck-- === 0) checkExtensions();
   const before = viewing.position;
   const bytes = packShared(value);
   // A getter can call this during another `pack`. Then msgpackr uses a separate buffer, and the
@@ -70,29 +69,6 @@ function packShared(value: unknown): Uint8Array {
   } catch {
     return largeMaps.pack(value);
   }
-}
-
-let packsUntilCheck = 0;
-
-/** An extension of msgpackr holds for the whole process, and can replace its own encodings. */
-function checkExtensions(): void {
-  packsUntilCheck = 4096;
-  const text = (value: unknown): string => {
-    try {
-      return packShared(value).join();
-    } catch {
-      return '';
-    }
-  };
-  // On Node, the bytes of null are a Buffer.
-  const samples = [new Date(0), new Uint8Array(), packShared(null)];
-  if (text(samples) === '147,214,255,0,0,0,0,196,0,196,1,192') return;
-  packsUntilCheck = Infinity;
-  console.warn(
-    'rxraft: the program has added an extension for Date, Buffer or Uint8Array to msgpackr. It ' +
-      "also changes what rxraft writes, and a node can't read that. Convert those values in your " +
-      'codec instead',
-  );
 }
 
 export interface Limits {
@@ -144,7 +120,7 @@ function unpackBy(packr: Packr, bytes: Uint8Array, length = bytes.length): unkno
  */
 const longTextBytes = 65;
 const textWithBom = '\ufeff'.padEnd(longTextBytes);
-const dropsBom = copying.unpack(packShared(textWithBom)) !== textWithBom;
+const dropsBom = copying.unpack(pack(textWithBom)) !== textWithBom;
 const bom = [0xef, 0xbb, 0xbf];
 
 /** The offsets of the header and the content of a text, and the length of the content. */

@@ -10,6 +10,7 @@ import {
   loadEntriesToApply,
   loadOutgoingEntries,
   placeholderOf,
+  unloading,
   unloadWaitingEntries,
 } from '../../adapters/replica/operators/unloading.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
@@ -101,7 +102,7 @@ it.each([3, 9])(
     const recovered = { generation: 1, currentTerm: 1, votedFor: null, snapshot, entries: null };
     const store = { recovered, reader: { read: hasNone, retainAfter } };
     const options = { id: 'a', initialVoters: [], scheduler: null, machine: {} as Machine };
-    EMPTY.pipe(coreOf(options, store, () => applied)).subscribe();
+    EMPTY.pipe(coreOf(options, store, unloading(false), () => applied)).subscribe();
     expect(retainAfter).toHaveBeenLastCalledWith(Math.min(5, applied));
   },
 );
@@ -114,7 +115,7 @@ it('the core does not keep the list of entries that it has started with', async 
   const options = { id: 'a', initialVoters: [], scheduler: null, machine: {} as Machine };
   const start = () => {
     const recovered = { ...hardState, entries: entries.deref() ?? null };
-    return input$.pipe(coreOf(options, { recovered }, () => 0));
+    return input$.pipe(coreOf(options, { recovered }, undefined, () => 0));
   };
   const action$ = start();
   const running = action$.subscribe();

@@ -7,6 +7,7 @@
  */
 import { Observable, from, map } from 'rxjs';
 import type { NodeId } from '../../../lib/position.js';
+import { warnOfExtensions } from '../../codec/extensions.js';
 import { stateCodec } from '../../codec/state-codec.js';
 import type { Codec } from '../../codec/values.js';
 import { lastingFaults } from '../lasting-faults.js';
@@ -50,6 +51,7 @@ export type { WebSocketChannelOptions } from './websocket-channel.js';
  * ```
  */
 export function channelNetwork<C, S>(options: ChannelNetworkOptions<C, S>): ChannelNetwork<C, S> {
+  warnOfExtensions();
   const settings = channelSettingsOf({ ...options, snapshots: snapshotCodecOf(options) });
   return networkOnChannels(settings, options.onEvent, lastingFaults(settings, silenceCauses));
 }

@@ -11,6 +11,7 @@ import type { NetworkAction } from '../../../lib/action.js';
 import type { NetworkInput } from '../../../lib/input.js';
 import type { NodeId } from '../../../lib/position.js';
 import type { Transport } from '../network.js';
+import { warnOfExtensions } from '../../codec/extensions.js';
 import { messageCodec } from '../../codec/messages.js';
 import type { SnapshotStore } from '../../codec/snapshot-store.js';
 import { encodedSnapshots } from '../../codec/snapshot-store.js';
@@ -66,6 +67,7 @@ export function websocketNetwork<C, S>(
     readonly snapshots: Codec<S> | SnapshotStore<S>;
   },
 ): OperatorFunction<NetworkAction<C, S>, NetworkInput<C, S>> {
+  warnOfExtensions();
   const defaulted = settingsOf({ ...options, snapshots: snapshotStoreOf(options.snapshots) });
   const { commands, maxFrameBytes } = defaulted;
   // Short messages share Node's pool: a new ArrayBuffer for each takes longer than encoding it.

@@ -7,6 +7,7 @@ import { validateNodeId } from '../../../lib/cluster-config.js';
 import { ConfigError, recoveredOf } from '../../../lib/config.js';
 import type { LogPosition, NodeId } from '../../../lib/position.js';
 import { comparePositions, origin, samePosition } from '../../../lib/position.js';
+import { warnOfExtensions } from '../../codec/extensions.js';
 import type { Codec } from '../../codec/values.js';
 import { released, storeOf } from '../group-commit.js';
 import { damaged } from '../records.js';
@@ -129,6 +130,7 @@ export function diskStore<C>(options: DiskStoreOptions<C>): Promise<DiskStore<C>
 export async function diskStore<C, S>(options: Options<C, S>): Promise<DiskStore<C, S>> {
   const fault = validateNodeId(options.node);
   if (fault !== null) throw new ConfigError('node', fault);
+  warnOfExtensions();
   const folder = resolve(options.folder);
   await released(folder);
   try {

@@ -93,11 +93,11 @@ describe('an extension of msgpackr', () => {
     const program = `
       import { runnerImport } from 'vite';
       import { addExtension } from 'msgpackr';
-      const { module } = await runnerImport('./adapters/codec/message-pack.ts', { configFile: false });
+      const { module } = await runnerImport('./adapters/network/channel/channel-network.ts', { configFile: false });
       class Money {}
       addExtension({ Class: ${name}, type: 9, write: String, read: String });
       console.warn = console.log;
-      for (let at = 0; at < 10_000; at += 1) module.pack(at);`;
+      for (const id of ['a', 'b']) module.channelNetwork({ cluster: 'c', id, channels: module.portsTo({}) });`;
     return execFileSync(process.execPath, ['--input-type=module', '-e', program], {
       encoding: 'utf8',
     });
