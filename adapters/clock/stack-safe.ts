@@ -20,13 +20,16 @@ export function stackSafe<T>(): MonoTypeOperatorFunction<T> {
         if (isPostponed) subscriber.add(defaultScheduler().schedule(notify));
         else notify();
       };
-      subscriber.add(
-        request$.subscribe({
-          next: (value) => pass(() => subscriber.next(value)),
-          error: (error: unknown) => pass(() => subscriber.error(error)),
-          complete: () => pass(() => subscriber.complete()),
-        }),
-      );
+      // Adds the teardown first, so that `take` can end a source that emits synchronously.
+      const linked$ = new Observable<T>((inner) => {
+        subscriber.add(inner);
+        request$.subscribe(inner);
+      });
+      linked$.subscribe({
+        next: (value) => pass(() => subscriber.next(value)),
+        error: (error: unknown) => pass(() => subscriber.error(error)),
+        complete: () => pass(() => subscriber.complete()),
+      });
       isSubscribing = false;
     });
 }
