@@ -274,7 +274,7 @@ export default defineConfig(
       'adapters/compat/**/*.ts',
       'adapters/testing/index.ts',
       'marble-tests/compat/*.ts',
-      'marble-tests/compose/parts.ts',
+      'marble-tests/compose/{parts,many-requests.test}.ts',
       'marble-tests/{releases/migrate,storage/level-store,storage/node-on-store}.test.ts',
       // The TestScheduler documents `frameTimeFactor`, which its base class deprecates.
       'marble-tests/app/timeline.ts',

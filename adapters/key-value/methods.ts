@@ -1,6 +1,7 @@
 /** The typed methods of the store, over a connection or on a node of this process. */
 import type { Observable, SchedulerLike } from 'rxjs';
 import { catchError, defer, EMPTY, expand, last, map, takeUntil } from 'rxjs';
+import { stackSafe } from '../clock/stack-safe.js';
 import { maxDelayMs } from '../clock/turn-scheduler.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { converting, observablePromise, promiseOf } from '../clock/virtual-time.js';
@@ -100,6 +101,8 @@ export function storeMethods<Key, Value>(
         converting(receiver, (answer) => convert(answer, request)),
       );
     }, scheduler);
+  const untilClosed = <T>(source$: Observable<T>): Observable<T> =>
+    source$.pipe(takeUntil(closed$)).pipe(stackSafe());
   const kept = atTheCall(warn);
   const prepare = <Asked extends Request, T>(
     build: () => Asked,
@@ -206,7 +209,7 @@ export function storeMethods<Key, Value>(
           (result) => result,
         ),
       );
-    });
+    }).pipe(stackSafe());
   };
   const transaction: Prepared<Store['transaction']> = (request, extra?: object) =>
     prepare(
@@ -250,7 +253,7 @@ export function storeMethods<Key, Value>(
           throw new NotApplied(`the ttlMs of a lease is at most ${maxDelayMs}`);
         const upkeep = transport.upkeep?.(ttlMs) ?? scheduler;
         return holdLease(ttlMs, (step) => run(() => step, nothing), upkeep);
-      }).pipe(takeUntil(closed$)),
+      }).pipe(untilClosed),
     watch$: (watched, options) =>
       defer(() => {
         const request = watchRequest(watched, options, key, warn);
@@ -260,7 +263,7 @@ export function storeMethods<Key, Value>(
           .pipe(
             map((answer) => (answer.type === 'lost' ? answer : eventOf(within(answer), codecs))),
           );
-      }).pipe(takeUntil(closed$)),
+      }).pipe(untilClosed),
   };
 }
 

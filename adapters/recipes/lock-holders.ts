@@ -3,6 +3,7 @@
  * last one releases it. Those without an owner take turns.
  */
 import { BehaviorSubject, filter, from, Observable, Subscription, take } from 'rxjs';
+import { hasStackRoom } from '../../lib/stack.js';
 import { shared } from '../shared.js';
 import type { LockResult } from './locks.js';
 
@@ -12,6 +13,8 @@ class LockHolders {
   private pending = 0;
   /** In the order of their arrival. The first one has the turn. */
   private readonly queue = new Set<() => void>();
+  private lastStarted: (() => void) | null = null;
+  private nestedStarts = 0;
   private readonly releasing$ = new BehaviorSubject(0);
   private unreleased: {
     readonly token: number;
@@ -47,14 +50,14 @@ class LockHolders {
             error: (error: unknown) => subscriber.error(error),
           }),
         );
-      if (this.queue.add(start).size === 1) start();
+      if (this.queue.add(start).size === 1) this.startFirst();
       return () => {
         // Release first, so that the next subscriber gets a new token.
         holding.unsubscribe();
-        const [first, second] = this.queue;
+        const [first] = this.queue;
         this.queue.delete(start);
         this.settle();
-        if (first === start) second?.();
+        if (first === start) this.startFirst();
       };
     });
   }
@@ -76,6 +79,25 @@ class LockHolders {
     if (this.unreleased === null || this.unreleased.token < token)
       this.unreleased = { token, send };
     this.settle();
+  }
+
+  /**
+   * On a failed node, each subscriber errors at its start, and its teardown calls this again. If
+   * the stack is nearly full, the loop of the enclosing call starts the remaining ones.
+   */
+  private startFirst(): void {
+    if (this.nestedStarts > 0 && !hasStackRoom()) return;
+    this.nestedStarts += 1;
+    try {
+      for (const start of this.queue) {
+        if (start === this.lastStarted) return;
+        this.lastStarted = start;
+        start();
+        if (this.queue.has(start)) return;
+      }
+    } finally {
+      this.nestedStarts -= 1;
+    }
   }
 
   private settle(): void {

@@ -9,6 +9,7 @@ import { isInstance } from '../../lib/brand.js';
 import { ConfigError } from '../../lib/config.js';
 import { cancellable } from '../clock/cancellable.js';
 import { upkeepOf } from '../clock/node-time.js';
+import { stackSafe } from '../clock/stack-safe.js';
 import { maxDelayMs } from '../clock/turn-scheduler.js';
 import { withPurpose } from '../replica/requests/purpose.js';
 import { shared } from '../shared.js';
@@ -209,7 +210,7 @@ export function whileLocked<T>(
     }),
   );
   // Completes with the work, or with the node.
-  return attempts$.pipe(dematerialize(), takeUntil(endOf(r)));
+  return attempts$.pipe(dematerialize(), takeUntil(endOf(r))).pipe(stackSafe());
 }
 
 /**
@@ -227,10 +228,9 @@ export function lock(
   name: string,
   options: LockOptions = {},
 ): Observable<number> {
-  return acquireInTurn(r, name, options).pipe(
-    warnOfNestedWait(r, { name, hasOwner: options.owner !== undefined }),
-    takeUntil(endOf(r)),
-  );
+  return acquireInTurn(r, name, options)
+    .pipe(warnOfNestedWait(r, { name, hasOwner: options.owner !== undefined }), takeUntil(endOf(r)))
+    .pipe(stackSafe());
 }
 
 function acquireInTurn(

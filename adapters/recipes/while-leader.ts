@@ -2,6 +2,7 @@
 import type { Term } from '../../lib/position.js';
 import { cancellable } from '../clock/cancellable.js';
 import { upkeepOf } from '../clock/node-time.js';
+import { stackSafe } from '../clock/stack-safe.js';
 import type { ReplicaPart } from './slices.js';
 import type { Observable, ObservableInput } from 'rxjs';
 import {
@@ -71,6 +72,7 @@ export function whileLeader<T>(
     map(({ role, term, priority }) => (role === 'leader' && priority !== 0 ? term : null)),
     distinctUntilChanged(),
     switchMap((term) => (term === null ? EMPTY : lead(term))),
+    stackSafe(),
   );
 }
 

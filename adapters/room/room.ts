@@ -1,6 +1,7 @@
 /** A replicated reducer for a group whose members come and go, with no server but a relay. */
 import { isObservable, Observable } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
+import { stackSafe } from '../clock/stack-safe.js';
 import { defaultScheduler, isInDiagram } from '../clock/turn-scheduler.js';
 import { byteCodec } from '../codec/values.js';
 import { maxNameLength } from '../network/network.js';
@@ -81,7 +82,7 @@ export function room<
     throw new ConfigError('mayVote', 'use true or false');
   }
   const given = { ...options, timeoutMs, about: encodeAbout(options.about) };
-  return new Observable((subscriber) => {
+  return new Observable<Room<State, Command, Result | Returned['result'], About>>((subscriber) => {
     const settings = { ...given, scheduler: given.scheduler ?? defaultScheduler() };
     const runs = new Runs(settings, subscriber);
     const run = (store: RoomStore): void => {
@@ -90,7 +91,7 @@ export function room<
     const opening = openStore(settings);
     if ('storage' in opening) run(opening);
     else opening.then(run, (error: unknown) => subscriber.error(error));
-  });
+  }).pipe(stackSafe());
 }
 
 type StoreOptions = Pick<RoomOptions<never, never, never>, 'name' | 'database' | 'store'>;

@@ -1,5 +1,6 @@
 /** Commands and queries as typed functions. */
 import type { Observable } from 'rxjs';
+import { stackSafe } from '../../clock/stack-safe.js';
 import type { App, Kind, Procedure, Procedures } from '../model/define.js';
 import type { AsJson } from '../model/schema.js';
 import type { PageRequest } from '../wire/page.js';
@@ -113,7 +114,7 @@ export function queryOf(
   options?: QueryOptions,
 ): (input: unknown) => Observable<unknown> {
   const query = (input: unknown): Observable<unknown> =>
-    calls.query(name, input, undefined, options);
+    calls.query(name, input, undefined, options).pipe(stackSafe());
   return 'screen' in calls ? stableQuery(calls as PageCalls, name, query) : query;
 }
 

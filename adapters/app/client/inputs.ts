@@ -1,6 +1,7 @@
 /** The input of a call is what it was at the call, although the page uses it again later. */
 import type { Observable } from 'rxjs';
 import { defer, tap, throwError } from 'rxjs';
+import { stackSafe } from '../../clock/stack-safe.js';
 import { changedArguments } from '../../errors.js';
 import { AppError } from '../wire/errors.js';
 import { textOf } from './frame-text.js';
@@ -93,7 +94,8 @@ export function stableQuery(client: { screen: Screen }, name: string, query: Que
       isRetry: earlier !== undefined,
       retryAt: Infinity,
     };
-    const value$ = sent instanceof AppError ? throwError(() => sent) : open(sent, calls);
+    const value$ =
+      sent instanceof AppError ? throwError(() => sent).pipe(stackSafe()) : open(sent, calls);
     known.set(key, new WeakRef(value$));
     callsOf.set(value$, calls);
     return value$;

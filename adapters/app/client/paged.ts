@@ -1,6 +1,7 @@
 /** A live list that loads page by page. */
 import type { Subscriber } from 'rxjs';
 import { map, noop, Observable, ReplaySubject, share, Subscription, throwError } from 'rxjs';
+import { stackSafe } from '../../clock/stack-safe.js';
 import { AppError, codes, Refused } from '../wire/errors.js';
 import { isPageSize, pageSizes } from '../wire/frames.js';
 import type { Page, PageRequest } from '../wire/page.js';
@@ -79,7 +80,9 @@ export function openList<Item>(
   const { screen } = calls;
   const { size } = firstPage(options);
   const sent = sentInput(calls, name, input);
-  if (sent instanceof AppError) return { state$: throwError(() => sent), more: noop };
+  if (sent instanceof AppError) {
+    return { state$: throwError(() => sent).pipe(stackSafe()), more: noop };
+  }
   const key = JSON.stringify([name, sent, size]);
   const lists = openLists.get(screen) ?? new Map<Pages, string>();
   openLists.set(screen, lists);
@@ -99,6 +102,7 @@ export function openList<Item>(
   const state$ = (list$ as Observable<PagedState<Item> | Refused>).pipe(
     map(stateOf),
     share({ connector: () => new ReplaySubject(1) }),
+    stackSafe(),
   );
   return { state$, more: () => screen.step(() => pages?.more()) };
 }

@@ -14,6 +14,7 @@ import {
   observeOn,
   takeUntil,
 } from 'rxjs';
+import { stackSafe } from '../../clock/stack-safe.js';
 import { errorMessage } from '../../errors.js';
 import { revisionAt, valueOf } from '../../store/index.js';
 import { textOfKey } from '../data/layout.js';
@@ -64,7 +65,7 @@ export function changesOf(sessions: Sessions, name: string): Observable<Change<u
     });
     const batches$ = merge(changes$, failAtGap(sessions)).pipe(concatWith(fault$));
     return batches$.pipe(observeOn(scheduler), mergeAll());
-  });
+  }).pipe(stackSafe());
 }
 
 /** Errors at each snapshot, except for those with which the node starts. */

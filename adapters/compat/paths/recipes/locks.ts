@@ -19,6 +19,7 @@ import {
   takeWhile,
   tap,
 } from 'rxjs';
+import { stackSafe } from '../../../clock/stack-safe.js';
 import { requireStorableName } from '../../../recipes/slices.js';
 import type { Part } from '../../recipes/part.js';
 import type { Slice } from '../../../recipes/slices.js';
@@ -134,5 +135,5 @@ export function lock(
       switchMap((given) => concat(of(given), keep$)),
       finalize(leave),
     );
-  });
+  }).pipe(stackSafe());
 }

@@ -2,6 +2,7 @@
 import type { Observable, ObservableInput } from 'rxjs';
 import { distinctUntilChanged, EMPTY, map, switchMap } from 'rxjs';
 import type { Term } from '../../../../lib/position.js';
+import { stackSafe } from '../../../clock/stack-safe.js';
 import type { Part } from '../../recipes/part.js';
 
 export interface Leadership {
@@ -17,5 +18,6 @@ export function whileLeader<T>(
     map(({ role, term }) => (role === 'leader' ? term : null)),
     distinctUntilChanged(),
     switchMap((term) => (term === null ? EMPTY : work({ term }))),
+    stackSafe(),
   );
 }
