@@ -59,7 +59,7 @@ export interface WaitingRead {
 export class State<C, S> {
   readonly id: NodeId;
   readonly limits: Limits;
-  /** There is no `sizeOf`. An estimate limits only messages, the window and the trailing entries. */
+  /** Without `sizeOf`, bytes limit only messages, the window and the trailing entries. */
   readonly estimatesSizes: boolean;
   readonly generation: NodeGeneration;
   readonly announceCommits: boolean;

@@ -5,7 +5,8 @@ import type { StateMachineOptions, StateMachineSettings } from './options.js';
 const hasBuffer =
   'rxraft: a command has a Buffer. Most codecs give it to the other nodes as a Uint8Array, whose ' +
   'toString and slice differ, so the nodes may reach different states. Dispatch ' +
-  'new Uint8Array(buffer) or a text instead. If your codec restores Buffers, there is nothing to do';
+  'new Uint8Array(buffer) or a text instead. If your codec restores Buffers, there is nothing ' +
+  'to do';
 
 /**
  * `pack` and `unpack` are often those of a codec, which may reuse its buffer or decode in place. So

@@ -154,7 +154,7 @@ function opened(data: unknown, immutable: () => ImmutableCollection | null): unk
   if (isSealed(data)) return unseal(data, immutable());
   if (!isObject(data) || !Object.hasOwn(data, '$sealedState')) return data;
   const hint =
-    'another codec has changed what valueCodec has encoded: give each store and network the same one';
+    'another codec has changed the data of valueCodec: give stores and networks the same one';
   throw new ConfigError('snapshots', hint);
 }
 

@@ -93,11 +93,13 @@ describe('an extension of msgpackr', () => {
     const program = `
       import { runnerImport } from 'vite';
       import { addExtension } from 'msgpackr';
-      const { module } = await runnerImport('./adapters/network/channel/channel-network.ts', { configFile: false });
+      const file = './adapters/network/channel/channel-network.ts';
+      const { module } = await runnerImport(file, { configFile: false });
       class Money {}
       addExtension({ Class: ${name}, type: 9, write: String, read: String });
       console.warn = console.log;
-      for (const id of ['a', 'b']) module.channelNetwork({ cluster: 'c', id, channels: module.portsTo({}) });`;
+      const channels = module.portsTo({});
+      for (const id of ['a', 'b']) module.channelNetwork({ cluster: 'c', id, channels });`;
     return execFileSync(process.execPath, ['--input-type=module', '-e', program], {
       encoding: 'utf8',
     });

@@ -1,4 +1,4 @@
-/** Any codec whose `decode` undoes its `encode` works. `pairs.slow.test.ts` has all stores and networks. */
+/** Any codec whose `decode` undoes its `encode` works. See also `pairs.slow.test.ts`. */
 import fc from 'fast-check';
 import { OrderedMap } from 'immutable';
 import { describe, expect, it, onTestFinished } from 'vitest';

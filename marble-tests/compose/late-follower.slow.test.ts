@@ -1,4 +1,4 @@
-/** A server keeps 256 KiB of its log in memory, and reads the rest again. A `customReplica` can't. */
+/** A server reads all but the last 256 KiB of its log from the disk. A `customReplica` can't. */
 import { expect, it } from 'vitest';
 import { composable } from './parts.js';
 import { range, Trio } from './trio.js';

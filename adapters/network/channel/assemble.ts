@@ -1,4 +1,4 @@
-/** Joins the parts of the network over channels. A room starts here, so its page has no warnings. */
+/** Joins the parts of the network over channels. A room calls this, and reports faults itself. */
 import type { OperatorFunction } from 'rxjs';
 import type { NetworkAction } from '../../../lib/action.js';
 import type { NetworkInput } from '../../../lib/input.js';

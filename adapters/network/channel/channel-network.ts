@@ -61,7 +61,7 @@ function snapshotCodecOf<C, S>({ id, snapshots }: ChannelNetworkOptions<C, S>): 
   if (!('describe' in Object(snapshots)) || 'encode' in Object(snapshots))
     return stateCodec(snapshots);
   const fault =
-    "channelNetwork can't send files: pass a codec such as valueCodec() as snapshots, here and to diskStore";
+    "channelNetwork can't send files: pass a codec such as valueCodec(), here and to diskStore";
   console.warn(`rxraft: a node that falls far behind ${id} will stay behind, because ${fault}`);
   const refuse = (): never => {
     throw new TypeError(fault);
