@@ -108,7 +108,8 @@ export interface RaftConfig<C = unknown, S = unknown> extends Partial<Recovered<
   /**
    * The size of a command in bytes. Must always return the same number for the same command.
    * Default: an estimate from the texts, bytes and values in the command. The estimate limits
-   * messages, the entries in flight and the trailing entries, and never refuses a proposal.
+   * messages, the entries in flight and the trailing entries, and never refuses a proposal. It
+   * does not follow the references in an instance of a class.
    */
   readonly sizeOf?: (command: C) => number;
   /** Keeps old commands out of memory. Needs `sizeOf`. By default, they stay until a snapshot. */

@@ -3,12 +3,13 @@
 /** For a number, a reference, or the head of a text, a list or an object. */
 const valueBytes = 8;
 
-/** Ends the walk through a command that refers to much of the program. */
+/** Ends the walk through a huge command, whose estimate then fills a message already. */
 const maxObjects = 65_536;
 
 /**
  * Adds up the lengths of the texts, keys and bytes in a command, and 8 bytes for each value. Each
- * object counts once, so a circular command has a size too. Never throws.
+ * object counts once, so a circular command has a size too. An instance of a class may refer to
+ * anything, so only its own texts and bytes count. Never throws.
  */
 export function estimateSize(command: unknown): number {
   const objects = new Set<object>();
@@ -28,9 +29,11 @@ export function estimateSize(command: unknown): number {
         for (const item of object as Iterable<unknown>) add(item);
         continue;
       }
+      const isInstance = Object.getPrototypeOf(Object.getPrototypeOf(object) ?? object) !== null;
       for (const key of Object.keys(object)) {
+        const value = (object as Readonly<Record<string, unknown>>)[key];
         bytes += key.length;
-        add((object as Readonly<Record<string, unknown>>)[key]);
+        if (!isInstance || typeof value !== 'object' || ArrayBuffer.isView(value)) add(value);
       }
     }
   } catch {

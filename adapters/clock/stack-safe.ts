@@ -4,6 +4,19 @@ import { Observable } from 'rxjs';
 import { hasStackRoom } from '../../lib/stack.js';
 import { defaultScheduler } from './turn-scheduler.js';
 
+/** A check takes as long as a request. The room that it finds is enough for several. */
+const requestsPerCheck = 4;
+let uncheckedRequests = 0;
+
+function isStackFull(): boolean {
+  if (uncheckedRequests === 0) {
+    if (!hasStackRoom()) return true;
+    uncheckedRequests = requestsPerCheck;
+  }
+  uncheckedRequests -= 1;
+  return false;
+}
+
 /**
  * For a request that may end during its subscription, for example with a refusal. `concatMap`,
  * `retry` and `repeat` then subscribe to the next request from within that call, so the stack grows
@@ -16,7 +29,7 @@ export function stackSafe<T>(): MonoTypeOperatorFunction<T> {
       let isSubscribing = true;
       let isPostponed: boolean | undefined;
       const pass = (notify: () => void): void => {
-        isPostponed ??= isSubscribing && !hasStackRoom();
+        isPostponed ??= isSubscribing && isStackFull();
         if (isPostponed) subscriber.add(defaultScheduler().schedule(notify));
         else notify();
       };

@@ -26,6 +26,30 @@ export function copyIfBytes<T>(value: T): T {
   return isTyped ? (Uint8Array.prototype.slice.call(value) as T) : value;
 }
 
+let hasWarned = false;
+
+function toStringWithWarning(this: Uint8Array): string {
+  if (!hasWarned) {
+    console.warn(
+      'rxraft: decode, unpack or load has called toString on a Uint8Array, which gives numbers ' +
+        "instead of a text. Saved bytes don't stay a Buffer: write Buffer.from(bytes).toString()",
+    );
+  }
+  hasWarned = true;
+  return this.join();
+}
+
+/**
+ * `copyIfBytes` for the user's `decode`, `unpack` or `load`. If that expects a Buffer, the missing
+ * methods throw, but `toString` would give a wrong text in silence. So the copy's own one warns.
+ */
+export function copyToDecode<T>(value: T): T {
+  const copy = copyIfBytes(value);
+  if (!(copy instanceof Uint8Array) || 'readUInt8' in copy) return copy;
+  const property = { value: toStringWithWarning, writable: true, configurable: true };
+  return Object.defineProperty(copy, 'toString', property);
+}
+
 export function encodeApart<T>(codec: Codec<T>, value: T): Uint8Array {
   const bytes = codec.encode(value);
   return isTrusted((codec as Record<'encode', unknown>).encode) ? bytes : copyIfBytes(bytes);
@@ -33,7 +57,7 @@ export function encodeApart<T>(codec: Codec<T>, value: T): Uint8Array {
 
 export function decodeApart<T>(codec: Codec<T>, bytes: Uint8Array): T {
   const isSafe = isTrusted((codec as Record<'decode', unknown>).decode);
-  return codec.decode(isSafe ? bytes : copyIfBytes(bytes));
+  return codec.decode(isSafe ? bytes : copyToDecode(bytes));
 }
 
 /** The same as a codec. A trusted one stays as it is, and so does a missing one. */

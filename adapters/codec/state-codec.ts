@@ -1,7 +1,7 @@
 /**
  * As the codec of snapshots, `valueCodec()` takes each state that `replica()` takes. Plain values
- * keep their bytes. Other states, such as those with a Map, are a marker, a flag for a sealed
- * state, and the list of their pieces.
+ * keep their bytes. Other states, such as those with a Map, are one of the `heads` and the
+ * list of their pieces.
  */
 import { joinBytes } from './containers.js';
 import { validateRestorable } from './freeze.js';
@@ -17,6 +17,16 @@ import { optionsOfValueCodec, refusal } from './values.js';
 
 /** MessagePack never uses this byte. */
 const marker = 0xc1;
+
+const heads = {
+  open: [marker, 0],
+  sealed: [marker, 1],
+  /** An older node would give a sealed state to the user's `load`. It can't decode this one. */
+  saved: [marker, 0, marker],
+};
+
+const headOf = (bytes: Uint8Array): readonly number[] =>
+  bytes[1] !== 0 ? heads.sealed : bytes[2] === marker ? heads.saved : heads.open;
 
 /**
  * Lets a `valueCodec` take each state that `replica()` takes, within its limits. Returns any other
@@ -42,7 +52,7 @@ export function stateCodec<S>(codec: Codec<S>): Codec<S> {
       return codec.encode(data);
     } catch {
       const sealed = sealedIfOffered(data);
-      return isSealed(sealed) ? sealed.$sealedState : encodeState(data, options);
+      return isSealed(sealed) ? sealed.$sealedState : encodeState(data, options, heads.open);
     }
   };
   return trusted({
@@ -54,7 +64,7 @@ export function stateCodec<S>(codec: Codec<S>): Codec<S> {
     decode: (bytes) => {
       if (bytes[0] !== marker) return codec.decode(bytes);
       if (bytes.length > limit) throw new DecodeError(tooLarge);
-      const isOpen = bytes[1] === 0;
+      const isOpen = headOf(bytes) === heads.open;
       return (isOpen ? decodeState(bytes, options) : { $sealedState: new Uint8Array(bytes) }) as S;
     },
   });
@@ -62,7 +72,12 @@ export function stateCodec<S>(codec: Codec<S>): Codec<S> {
 
 /** Throws a TypeError. */
 export function seal(state: unknown, immutable: ImmutableCollection): SealedState {
-  return { $sealedState: encodeState(state, { immutable }) };
+  return { $sealedState: encodeState(state, { immutable }, heads.sealed) };
+}
+
+/** `seal` for what the user's `save` has returned. */
+export function sealSaved(data: unknown, immutable: ImmutableCollection): SealedState {
+  return { $sealedState: encodeState(data, { immutable }, heads.saved) };
 }
 
 /** Throws a DecodeError. */
@@ -70,18 +85,18 @@ export function unseal(sealed: SealedState, immutable: ImmutableCollection | nul
   return decodeState(sealed.$sealedState, { immutable });
 }
 
-function encodeState(state: unknown, options: PiecesOptions): Uint8Array {
+function encodeState(state: unknown, options: PiecesOptions, head: readonly number[]): Uint8Array {
   const visit = (value: unknown): void => {
     const fault = typeof value === 'object' && value !== null ? validateRestorable(value) : null;
     if (fault !== null) throw refusal(fault);
   };
   const pieces = [...encodePieces(state, { ...options, visit })];
-  return joinBytes([Uint8Array.of(marker, options.immutable ? 1 : 0), packTemporary(pieces)]);
+  return joinBytes([new Uint8Array(head), packTemporary(pieces)]);
 }
 
 function decodeState(bytes: Uint8Array, options: PiecesOptions): unknown {
   const decoder = new PiecesDecoder(options, false);
-  for (const piece of unpackList(bytes.subarray(2), { depth: 1 })) {
+  for (const piece of unpackList(bytes.subarray(headOf(bytes).length), { depth: 1 })) {
     if (!(piece instanceof Uint8Array)) throw new DecodeError('expected bytes');
     decoder.add(piece);
   }

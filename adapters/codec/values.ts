@@ -16,9 +16,9 @@ export { DecodeError } from './message-pack.js';
  */
 export interface Codec<T> {
   /**
-   * May reuse its buffer, and may give other bytes for an equal value, as encryption does. Only the
-   * key-value store needs equal bytes, for keys and for values that it compares. May throw a
-   * TypeError.
+   * May reuse its buffer, and may give other bytes for an equal value, as encryption does. Equal
+   * bytes are needed only for the keys and the compared values of the key-value store, and to get
+   * the first result again by a `requestId` of your own. May throw a TypeError.
    */
   encode(value: T): Uint8Array;
   /**

@@ -1,21 +1,26 @@
 /**
  * Warns on the console when a fault of a network repeats and blocks progress. Raft tries again
- * without end, so a network without `onEvent` would otherwise stall in silence. Each fault is said
- * once, and again only if it has ended meanwhile. This sets no timer: Raft keeps sending.
+ * without end, so a network without `onEvent` would otherwise stall in silence. A fault is said
+ * once for each peer, and a silence once for each outage. This sets no timer: Raft keeps sending.
  */
-import type { SchedulerLike } from 'rxjs';
-import { VirtualTimeScheduler } from 'rxjs';
+import type { OperatorFunction, SchedulerLike } from 'rxjs';
+import { pipe, tap, VirtualTimeScheduler } from 'rxjs';
+import type { NetworkAction } from '../../lib/action.js';
+import type { NetworkInput } from '../../lib/input.js';
 import type { Message } from '../../lib/message.js';
 import type { LogIndex, NodeId } from '../../lib/position.js';
 import { isInDiagram } from '../clock/turn-scheduler.js';
 import { stripControlChars } from '../codec/text.js';
 import { errorMessage } from '../errors.js';
-import type { NetworkEvent, TrafficObserver } from './network.js';
+import type { NetworkEvent } from './network.js';
 
 /** A fault counts as lasting if it occurs this often while the follower gets no new entry. */
 const repetitions = 3;
 
 const silenceMs = 10_000;
+
+/** A snapshot can take some seconds, and a follower refuses each heartbeat meanwhile. */
+const refusing = { ms: 20_000, calls: 20 };
 
 /** On a shared channel, each frame can name another sender. */
 const maxPeers = 64;
@@ -23,28 +28,59 @@ const maxPeers = 64;
 interface FaultSettings {
   readonly id: NodeId;
   readonly scheduler: SchedulerLike;
-  /** A program that gets the events reports them itself. */
-  readonly onEvent?: unknown;
+  readonly onEvent?: Reports['onEvent'] | undefined;
+}
+
+/** Where a network reports to. */
+export interface Reports {
+  readonly onEvent: (event: NetworkEvent) => void;
+  /** A snapshot can't be encoded or is too large, so each later try would fail too. */
+  readonly onUnsendable?: (error: unknown) => void;
+}
+
+type Network<C, S> = OperatorFunction<NetworkAction<C, S>, NetworkInput<C, S>>;
+
+/**
+ * Returns the network that `create` makes. A program with `onEvent` reports faults itself.
+ * `silenceCauses` says what to check if no peer answers on this kind of network.
+ */
+export function withWarnings<C, S>(
+  settings: FaultSettings,
+  silenceCauses: string,
+  create: (reports: Reports) => Network<C, S>,
+): Network<C, S> {
+  if (settings.onEvent !== undefined) return create({ onEvent: settings.onEvent });
+  const faults = new LastingFaults(settings, silenceCauses);
+  const network = create({
+    onEvent: (event) => faults.onEvent(event),
+    onUnsendable: (error) => faults.onUnsendable(error),
+  });
+  const watched = pipe(
+    tap<NetworkAction<C, S>>((action) => {
+      if (action.type === 'installSnapshot') return;
+      faults.onSent(action.type === 'sendMessage' ? [action.to] : action.to, action.message);
+    }),
+    network,
+    tap((input) => {
+      if (input.type === 'received') faults.onReceived(input.message);
+    }),
+  );
+  // Keeps the `streams` of a network over channels.
+  return Object.assign(watched, network);
 }
 
 /** The replication between this node and one peer, since the follower's log has last grown. */
 interface Replication {
   readonly index: LogIndex;
-  isRefusing: boolean;
+  /** The calls that the follower has refused, and the time of the first. */
+  refusals: number;
+  refusedAt: number;
   faults: number;
   /** The first frame that this node has dropped. */
   drop?: { readonly at: number; readonly text: string };
 }
 
-/** `silenceCauses`: what to check if no peer answers on this kind of network. */
-export function lastingFaults(
-  settings: FaultSettings,
-  silenceCauses: string,
-): TrafficObserver | null {
-  return settings.onEvent === undefined ? new LastingFaults(settings, silenceCauses) : null;
-}
-
-class LastingFaults implements TrafficObserver {
+class LastingFaults {
   private readonly peers = new Map<NodeId, Replication>();
   /** The receivers of this node's messages, since a message has last arrived. */
   private readonly unanswered = new Set<NodeId>();
@@ -52,6 +88,8 @@ class LastingFaults implements TrafficObserver {
   private sentAt = 0;
   private lastCause: string | null = null;
   private isUnsendable = false;
+  /** The peers that a warning has named, apart from a silence. */
+  private readonly named = new Set<NodeId>();
 
   constructor(
     private readonly settings: FaultSettings,
@@ -79,8 +117,9 @@ class LastingFaults implements TrafficObserver {
     }
     if (before >= silenceMs || this.silentMs < silenceMs) return;
     const peers = [...this.unanswered].join(' or ');
-    const cause = this.lastCause === null ? '' : ` (${printable(this.lastCause)})`;
-    this.warn(`has had no answer from ${peers} for 10 seconds${cause}. ${this.silenceCauses}`);
+    this.warn(
+      `has had no answer from ${peers} for 10 seconds${this.causeText}. ${this.silenceCauses}`,
+    );
   }
 
   onReceived(message: Message): void {
@@ -108,17 +147,20 @@ class LastingFaults implements TrafficObserver {
 
   /** Other traffic on a shared channel is unreadable too. It counts only while entries are lost. */
   private onUnreadable(): void {
-    for (const [peer, { isRefusing }] of this.peers) {
-      if (!isRefusing) continue;
+    for (const [peer, { refusals }] of this.peers) {
+      if (refusals === 0) continue;
       const text = `gets unreadable frames, and no entries pass between it and ${peer}`;
       this.onFault(peer, `${text}. The channel must pass on each text unchanged and in order`);
     }
   }
 
+  private get causeText(): string {
+    return this.lastCause === null ? '' : ` (${printable(this.lastCause)})`;
+  }
+
   private endSilence(): void {
     if (this.unanswered.size > 0) this.unanswered.clear();
     this.silentMs = 0;
-    this.lastCause = null;
   }
 
   private onMessage(peer: NodeId, message: Message): void {
@@ -127,16 +169,30 @@ class LastingFaults implements TrafficObserver {
     const { refused, lastPosition } = message;
     if (!refused && lastPosition.index > known.index) this.restart(peer, lastPosition.index);
     if (!refused) return;
-    known.isRefusing = true;
+    const now = this.settings.scheduler.now();
+    known.refusals += 1;
+    if (known.refusals === 1) known.refusedAt = now;
     // A channel repeats a dropped snapshot only after `stallTimeoutMs`, so refusals count as well.
     const { drop } = known;
-    if (drop && this.settings.scheduler.now() - drop.at >= silenceMs) this.onFault(peer, drop.text);
+    if (drop && now - drop.at >= silenceMs) this.warnOnce(peer, drop.text);
+    const isStuck = known.refusals >= refusing.calls && now - known.refusedAt >= refusing.ms;
+    if (!isStuck || message.from === peer) return;
+    const text =
+      `has asked ${peer} for missing entries for 20 seconds. Unless ${peer} is sending a large ` +
+      `snapshot or reports a fault, this node's messages don't arrive${this.causeText}`;
+    this.warnOnce(peer, `${text}. ${this.silenceCauses}`);
   }
 
   private onFault(peer: NodeId, text: string): void {
     const known = this.replicationWith(peer);
     known.faults += 1;
-    if (known.faults === repetitions) this.warn(text);
+    if (known.faults >= repetitions) this.warnOnce(peer, text);
+  }
+
+  private warnOnce(peer: NodeId, text: string): void {
+    if (this.named.has(peer) || this.named.size >= maxPeers) return;
+    this.named.add(peer);
+    this.warn(text);
   }
 
   private replicationWith(peer: NodeId): Replication {
@@ -144,9 +200,10 @@ class LastingFaults implements TrafficObserver {
   }
 
   private restart(peer: NodeId, index: LogIndex): Replication {
-    const replication = { index, isRefusing: false, faults: 0 };
+    const replication = { index, refusals: 0, refusedAt: 0, faults: 0 };
     if (this.peers.size >= maxPeers && !this.peers.has(peer)) this.peers.clear();
     this.peers.set(peer, replication);
+    if (index > 0) this.lastCause = null;
     return replication;
   }
 
@@ -165,7 +222,7 @@ const dropCauses = {
   malformed:
     'All nodes need the same codecs as commands and snapshots, and the same maxSnapshotBytes. ' +
     'Their decode gets a Uint8Array, not a Buffer',
-  tooLarge: 'All nodes need the same maxFrameBytes and maxSnapshotBytes',
+  tooLarge: 'That is too large: all nodes need the same maxFrameBytes and maxSnapshotBytes',
   notStored: 'Check the codec snapshots of this node, and its disk',
   foreignSender: 'Give raft and its network the same id',
 };

@@ -32,25 +32,6 @@ export interface Transport<C, S> {
   readonly close?: () => void;
 }
 
-/** Follows the messages and events of a network. */
-export interface TrafficObserver {
-  onSent(to: readonly NodeId[], message: Message): void;
-  onReceived(message: Message): void;
-  onEvent(event: NetworkEvent): void;
-  /** A snapshot can't be encoded or is too large, so each later try would fail too. */
-  onUnsendable(error: unknown): void;
-}
-
-/** Runs `prepare`, which gets a snapshot ready, and reports what it throws. */
-export function preparing<T>(faults: TrafficObserver | null, prepare: () => T): T {
-  try {
-    return prepare();
-  } catch (error) {
-    faults?.onUnsendable(error);
-    throw error;
-  }
-}
-
 /**
  * The network operator on a transport. `open` gets a function to report events. That function never
  * throws: an error of `onEvent` becomes the network's, like that of a message that can't be
@@ -61,17 +42,15 @@ export function networkOperator<C, S>(
     readonly codec: Codec<Message<C>>;
     readonly maxFrameBytes: number;
     readonly onEvent: ((event: NetworkEvent) => void) | undefined;
-    readonly faults: TrafficObserver | null;
   },
   open: (report: (event: NetworkEvent) => void) => Transport<C, S>,
 ): OperatorFunction<NetworkAction<C, S>, NetworkInput<C, S>> {
-  const { codec, maxFrameBytes, onEvent, faults } = options;
+  const { codec, maxFrameBytes, onEvent } = options;
   return (action$) =>
     new Observable((subscriber) => {
       const fail = (error: unknown): void => subscriber.error(error);
       const transport = open((event) => {
         try {
-          faults?.onEvent(event);
           onEvent?.(event);
         } catch (error) {
           fail(error);
@@ -88,10 +67,7 @@ export function networkOperator<C, S>(
       );
       subscriber.add(
         merge(sent$, transport.input$).subscribe({
-          next: (input) => {
-            if (input.type === 'received') faults?.onReceived(input.message);
-            subscriber.next(input);
-          },
+          next: (input) => subscriber.next(input),
           error: fail,
         }),
       );
@@ -99,7 +75,6 @@ export function networkOperator<C, S>(
         term$.next(action.type === 'installSnapshot' ? action.term : action.message.term);
         if (action.type === 'installSnapshot') return install$.next(action);
         const to = action.type === 'sendMessage' ? [action.to] : action.to;
-        faults?.onSent(to, action.message);
         // A broadcast is encoded once.
         for (const bytes of framesOf(action.message, codec, maxFrameBytes)) {
           transport.send(to, bytes, action.message);

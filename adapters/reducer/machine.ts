@@ -8,7 +8,6 @@ import { freeze, freezeState, validateRestorable } from '../codec/freeze.js';
 import type { ImmutableCollection } from '../codec/immutable.js';
 import { findImmutable } from '../codec/immutable.js';
 import { encodePieces } from '../codec/pieces.js';
-import { makesNewBytes } from '../codec/values.js';
 import { errorMessage, ReducerVersionError } from '../errors.js';
 import { onEach } from '../replica/duties/duty.js';
 import type { Applied, Machine, MachineStatus, Pieces, Service } from '../replica/machine.js';
@@ -26,7 +25,7 @@ import { ReducerFormat, withFormat } from './state/active-format.js';
 import type { VersionedReducer } from './state/versions.js';
 import { VersionedState } from './state/versions.js';
 import type { Capacity } from '../replica/state/budget.js';
-import { decodeState, plainStates } from './state/decode-state.js';
+import { decodeState } from './state/decode-state.js';
 import type { HeapAdmission, HeapBudget, HeapLimit, StateMemory } from './memory/heap-admission.js';
 import { ReplayCheck } from './checks/replay-check.js';
 import { VersionSwitch } from './version-switch.js';
@@ -123,20 +122,6 @@ export class ReducerMachine<State, Command, Result> implements Machine {
     this.versions.state = freezes ? freezeState(outcome.state) : outcome.state;
     this.replay.onResult(at, outcome.result);
     return { result, isChanged: outcome.state !== before };
-  }
-
-  /** A codec that encrypts gives other bytes for each call. Then the plain value counts. */
-  identify(bytes: Uint8Array): Uint8Array {
-    const { commands } = this.codecs;
-    if (makesNewBytes(commands)) return bytes;
-    try {
-      const command = commands.decode(bytes);
-      const [one, other] = [commands.encode(command), commands.encode(command)];
-      return crc32(one) === crc32(other) ? bytes : plainStates().encode(command);
-    } catch {
-      // The command has a class, or `apply` refuses it.
-      return bytes;
-    }
   }
 
   start(node: NodeView): Service {

@@ -7,18 +7,22 @@ import { Administration } from './duties/administration.js';
 import type { nameHistory } from './duties/history-naming.js';
 import type { MemberLimits } from './duties/member-limits.js';
 import type { LargeData } from './large-data.js';
+import { loadEntriesToApply, loadOutgoingEntries, unloading } from './operators/unloading.js';
 import { RecentCommands } from './recent-commands.js';
 import type { archiveDuty } from './state/committed-log.js';
 import { answersTo } from './watch.js';
 
 const watches = { RecentCommands, answersTo };
+const unloader = { unloading, loadOutgoingEntries, loadEntriesToApply };
 
 export interface Extensions {
   /** Changes the members and the leader on request. A room has `steering` instead. */
   readonly Administration?: typeof Administration;
   /** Answers `watch`, `subscribe` and `backup`, and keeps the last commands for them. */
   readonly watches?: typeof watches;
-  /** Uses the `reader` of a store. A machine with a `file`, a `loader` or ranks needs it. */
+  /** Keeps old entries out of memory, if the store has a `reader`. The log of a room is short. */
+  readonly unloader?: typeof unloader;
+  /** A machine with a `file`, a `loader` or ranks needs it, and `unloader` too. */
   readonly largeData?: LargeData;
   /** Default: the node knows only the addresses in its applied log. */
   readonly addresses?: Addresses;
@@ -31,4 +35,4 @@ export interface Extensions {
 }
 
 /** What each node except a member of a room offers to clients and operators. */
-export const clientExtensions: Extensions = { Administration, watches };
+export const clientExtensions: Extensions = { Administration, watches, unloader };

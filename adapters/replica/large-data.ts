@@ -7,12 +7,7 @@ import { priorities } from './duties/loading.js';
 import { openStateFile } from './file/checkpoint.js';
 import { filedState } from './file/filed-state.js';
 import { checkSnapshot } from './file/snapshot-check.js';
-import {
-  loadEntriesToApply,
-  loadOutgoingEntries,
-  unloading,
-  unloadWaitingEntries,
-} from './operators/unloading.js';
+import { unloadWaitingEntries } from './operators/unloading.js';
 import { loadStoredState } from './state/stored-state.js';
 
 export const largeData = {
@@ -22,10 +17,7 @@ export const largeData = {
   checkSnapshot,
   startPriority,
   priorities,
-  unloading,
-  loadEntriesToApply,
   unloadWaitingEntries,
-  loadOutgoingEntries,
 };
 
 export type LargeData = typeof largeData;

@@ -57,10 +57,10 @@ export function buildNode<S>(
   checkpoint: Checkpoint | null,
 ): RunningNode {
   const { options, tracker, scheduler, upkeep, stop$ } = parts;
-  const { Administration, largeData, nameHistory, archiveDuty } = extensions;
+  const { Administration, largeData, unloader, nameHistory, archiveDuty } = extensions;
   const { store, network, duties } = devices;
   const { recovered, reader } = store;
-  const state = nodeState(parts, largeData, store, checkpoint);
+  const state = nodeState(parts, extensions, store, checkpoint);
   const { log, filed, saved, snapshots, storage, adapter, progress$ } = state;
   const priority =
     reader && largeData
@@ -69,7 +69,7 @@ export function buildNode<S>(
   const core = coreOf(
     { ...options, priority },
     store,
-    reader && largeData?.unloading(!!options.trace),
+    reader && unloader?.unloading(!!options.trace),
     () => Math.min(log.appliedIndex, filed?.keeper.neededIndex ?? Infinity),
     parts.commitAwaited$,
   );
@@ -96,10 +96,11 @@ export function buildNode<S>(
   const snapshotCheck$ = checkpoint && largeData?.checkSnapshot(parts, store, state);
   const { steering, archiver } = options;
   const crash$ = steering?.crash$.pipe(tap(() => tracker.phase$.next('ended'))) ?? EMPTY;
-  // The cast is safe: only `largeData` leads to placeholders.
-  const loading = largeData
-    ? pipe(largeData.loadOutgoingEntries<S>(reader), network)
-    : (network as Adapters<Batch, S>['network']);
+  // The cast is safe: only `unloader` and a `reader` lead to placeholders.
+  const loading =
+    reader && unloader
+      ? pipe(unloader.loadOutgoingEntries<S>(reader), network)
+      : (network as Adapters<Batch, S>['network']);
   const sending = filed?.around(loading, snapshots, () => core.node.log) ?? loading;
 
   const consensus: Consensus<S> = pipe(

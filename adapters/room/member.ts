@@ -108,8 +108,7 @@ export class RunningMember<State, Command, Result> {
           snapshots: byteCodec,
           probeMs: { minimum: tickMs, maximum: tickMs },
         }),
-        (event) => this.onNetworkEvent(event),
-        null,
+        { onEvent: (event) => this.onNetworkEvent(event) },
       ),
       steering: {
         duty: (node) => this.run(node),

@@ -1,12 +1,18 @@
 /** Guards the place where the commands and bytes of a user's program enter the log. */
-import { copyIfBytes, isTrusted } from '../codec/isolation.js';
+import { copyIfBytes, copyToDecode, isTrusted } from '../codec/isolation.js';
+import { isRecord } from '../codec/realms.js';
 import type { StateMachineOptions, StateMachineSettings } from './options.js';
 
-const hasBuffer =
+const bufferWarning =
   'rxraft: a command has a Buffer. Most codecs give it to the other nodes as a Uint8Array, whose ' +
   'toString and slice differ, so the nodes may reach different states. Dispatch ' +
   'new Uint8Array(buffer) or a text instead. If your codec restores Buffers, there is nothing ' +
   'to do';
+
+const packedWarning =
+  'rxraft: pack returns a Buffer, but with most codecs the other nodes unpack a Uint8Array. The ' +
+  'bytes in a command may then be a Buffer on the leader only, so the nodes may reach different ' +
+  'states. Let pack return new Uint8Array(buffer)';
 
 /**
  * `pack` and `unpack` are often those of a codec, which may reuse its buffer or decode in place. So
@@ -22,34 +28,47 @@ export function withGuardedBatches<State, Command, Result, Batch, Data>(
     ...settings,
     pack: (commands) => {
       const batch = pack(commands);
-      // Each node unpacks a text or a Uint8Array alike.
-      const isAlike = typeof batch === 'string' || (ArrayBuffer.isView(batch) && !isBuffer(batch));
       const kept = isTrusted(options.pack) ? batch : copyIfBytes(batch);
-      if (!hasWarned && !isAlike && findBuffer(commands, maxDepth) === 'found') {
+      const warning = hasWarned ? null : warningOf(commands, batch);
+      if (warning !== null) {
         hasWarned = true;
-        console.warn(hasBuffer);
+        console.warn(warning);
       }
       return kept;
     },
-    unpack: isTrusted(options.unpack) ? unpack : (batch) => unpack(copyIfBytes(batch)),
+    unpack: isTrusted(options.unpack) ? unpack : (batch) => unpack(copyToDecode(batch)),
   };
 }
 
-const maxDepth = 64;
+function warningOf(commands: readonly unknown[], batch: unknown): string | null {
+  // Each node unpacks a text or a Uint8Array alike.
+  if (typeof batch === 'string') return null;
+  if (!ArrayBuffer.isView(batch)) {
+    return commands.some((command) => hasBytes(command, isBuffer)) ? bufferWarning : null;
+  }
+  // Decoders such as msgpackr return bytes of the class that they get.
+  const mayDiffer = isBuffer(batch) && commands.some((command) => hasBytes(command, () => true));
+  return mayDiffer ? packedWarning : null;
+}
 
-/** The search ends at a circular value, or at a getter that throws. */
-function findBuffer(value: unknown, depth: number): 'found' | 'ended' | null {
-  if (typeof value !== 'object' || value === null) return null;
-  if (ArrayBuffer.isView(value)) return isBuffer(value) ? 'found' : null;
-  if (depth === 0) return 'ended';
+/** Ends the search in a command that is circular, or shares its parts. */
+const maxObjects = 2000;
+
+/** Searches arrays and plain objects. Never throws. */
+function hasBytes(command: unknown, matches: (bytes: ArrayBufferView) => boolean): boolean {
+  let left = maxObjects;
+  const search = (value: unknown): boolean => {
+    if (typeof value !== 'object' || value === null) return false;
+    if (ArrayBuffer.isView(value)) return matches(value);
+    left -= 1;
+    if (left < 0) return false;
+    if (Array.isArray(value)) return value.some(search);
+    return isRecord(value) && Object.values(value).some(search);
+  };
   try {
-    for (const item of Array.isArray(value) ? value : Object.values(value)) {
-      const outcome = findBuffer(item, depth - 1);
-      if (outcome !== null) return outcome;
-    }
-    return null;
+    return search(command);
   } catch {
-    return 'ended';
+    return false;
   }
 }
 

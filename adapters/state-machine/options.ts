@@ -111,7 +111,8 @@ export interface StateMachineOptions<
   /**
    * Convert the state into the data of a snapshot, and back. Give both or none. Later commands must
    * not change the data. Commands are applied while `save` works; they wait while `load` does. The
-   * data may have the ordered collections of `immutable` if `initialState` has one too.
+   * data may have the ordered collections of `immutable` if `initialState` has one too. A
+   * Buffer comes back as a Uint8Array with most codecs.
    *
    * If `save` gives undefined, no snapshot is taken and the log is kept. The same holds, with a
    * warning, if a codec of rxraft refuses the state, or if `save` throws as other encoders do: at

@@ -3,13 +3,13 @@ import { filter, take } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
 import type { ImmutableCollection } from '../codec/immutable.js';
 import { findImmutable, immutableIn } from '../codec/immutable.js';
-import { copyIfBytes } from '../codec/isolation.js';
+import { copyIfBytes, copyToDecode } from '../codec/isolation.js';
 import { classWithMethods } from '../codec/lost-class.js';
 import { isPromise, isRecord } from '../codec/realms.js';
 import type { SealedState } from '../codec/sealed-state.js';
 import { isSealed, offerSeal } from '../codec/sealed-state.js';
 import { inPieces, isSnapshotFile, storeOfSaveAndLoad } from '../codec/snapshot-store.js';
-import { seal, unseal } from '../codec/state-codec.js';
+import { seal, sealSaved, unseal } from '../codec/state-codec.js';
 import { stateMachineOf } from './assemble.js';
 import { copyState } from './copy-state.js';
 import { isObject, MutationWatch, sample, whole } from './mutation-watch.js';
@@ -108,7 +108,7 @@ function withOwnData<State, Command, Result, Batch, Data>(
     save: (state) => mapResult(settings.save(state), onSaved),
     load: (data) => {
       const saved = opened(data, immutable) as Data;
-      return mapResult(settings.load(copyIfBytes(saved)), (state) => (record(data), state));
+      return mapResult(settings.load(copyToDecode(saved)), (state) => (record(data), state));
     },
   });
   const hasChanged = (): boolean => {
@@ -143,7 +143,7 @@ type SealOf = (data: unknown, immutable: ImmutableCollection) => SealedState | u
 /** The data of the user's `save` may have no collection, or values that only its codec takes. */
 const sealIfNeeded: SealOf = (data, immutable) => {
   try {
-    return findImmutable(data) === null ? undefined : seal(data, immutable);
+    return findImmutable(data) === null ? undefined : sealSaved(data, immutable);
   } catch {
     return undefined;
   }
@@ -152,7 +152,8 @@ const sealIfNeeded: SealOf = (data, immutable) => {
 /** Throws a DecodeError or a ConfigError. */
 function opened(data: unknown, immutable: () => ImmutableCollection | null): unknown {
   if (isSealed(data)) return unseal(data, immutable());
-  if (!isObject(data) || !Object.hasOwn(data, '$sealedState')) return data;
+  const hasSeal = isObject(data) && isObject(data['$sealedState']);
+  if (!hasSeal || Object.keys(data).length > 1 || immutable() === null) return data;
   const hint =
     'another codec has changed the data of valueCodec: give stores and networks the same one';
   throw new ConfigError('snapshots', hint);

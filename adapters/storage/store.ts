@@ -92,6 +92,8 @@ export interface CommandReader {
    * that are deleted, or not durable yet. Rejects with a StoreError.
    */
   read(entries: LogEntries): Promise<ReadonlyMap<LogIndex, Uint8Array>>;
+  /** Makes a command of what `read` has given. Default: the bytes are the command. */
+  decode?(bytes: Uint8Array): unknown;
   /**
    * Delays the deletion of the entries after `index`. By default, the store deletes entries as soon
    * as a snapshot covers them.

@@ -6,7 +6,6 @@ import type { Store } from './store.js';
 type State = Pick<
   Machine,
   | 'apply'
-  | 'identify'
   | 'snapshot'
   | 'restore'
   | 'checksums'
@@ -22,7 +21,6 @@ type State = Pick<
 export function stateOf(store: Store): State {
   return {
     apply: (command, at) => store.apply(command, at),
-    identify: (command) => command,
     snapshot: (reuseBuffer) => store.snapshot(reuseBuffer),
     restore: (pieces) => store.restore(pieces),
     checksums: () => store.checksums(),

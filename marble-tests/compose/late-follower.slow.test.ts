@@ -1,4 +1,4 @@
-/** A server reads all but the last 256 KiB of its log from the disk. A `customReplica` can't. */
+/** A `customReplica` on `diskStore` keeps 256 KiB of its log in memory, and reads the rest. */
 import { expect, it } from 'vitest';
 import { composable } from './parts.js';
 import { range, Trio } from './trio.js';

@@ -47,6 +47,13 @@ describe('the estimate', () => {
     expect(estimateSize(command)).toBeLessThan(1100);
   });
 
+  it('leaves out what an instance refers to', () => {
+    class Order {
+      catalog = [text];
+    }
+    expect(estimateSize([new Order()])).toBeLessThan(100);
+  });
+
   it('ends for a command without an end', () => {
     const endless = (): object => ({
       get next() {

@@ -123,6 +123,23 @@ describe('on a Subject', () => {
     ]);
   });
 
+  it('the warning is not repeated if snapshots bring the node forward', async () => {
+    const { a } = await twoWith([]);
+    const c = onBus('c', { commands: unreadable });
+    for (const command of [...twelve, ...twelve, ...twelve]) {
+      await Promise.all([a.machine.dispatch(command), pass(500)]);
+    }
+    expect(c.machine.state).toBeGreaterThan(20);
+    expect(warnings).toEqual([expect.stringContaining('c drops what a sends')]);
+  });
+
+  it('a late node that receives but can not send warns once', async () => {
+    await twoWith(['x']);
+    start('c', { channels: subjectChannel(through(bus$.asObservable(), new Subject())) });
+    await pass(90_000);
+    expect(warnings).toEqual([expect.stringMatching(/c has asked a for missing entries.*pipe/)]);
+  });
+
   it('a node warns once if its channel cuts long texts', async () => {
     await twoWith(['x'.repeat(2000)]);
     onBus('c', {

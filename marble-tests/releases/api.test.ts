@@ -32,7 +32,6 @@ const exemptions: Record<string, Partial<typeof earlyExemptions>> = {
   '0.4': { internals: earlyExemptions.internals },
   '0.5': { internals: earlyExemptions.internals },
   '0.6': { internals: earlyExemptions.internals },
-  '0.7': { internals: earlyExemptions.internals },
 };
 
 afterEach(cleanUp);

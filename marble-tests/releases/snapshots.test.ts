@@ -5,8 +5,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { List } from 'immutable';
 import { pipe, Subject, Subscription, tap } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { sealSaved } from '../../adapters/codec/state-codec.js';
 import type { Codec } from '../../adapters/codec/values.js';
 import type { Room } from '../../adapters/room/room.js';
 import type { Action } from '../../lib/index.js';
@@ -299,4 +301,10 @@ describe.each(bothWays(releasesWithStateCodec))('from $from.number to $to.number
     for (const { game } of [host, newcomer]) expect(await game.read(withOrder)).toEqual(expected);
     expect(newcomer.applied).not.toContain(words[0]);
   });
+});
+
+it('0.7 refuses the collections that an own save has returned, and gives its load no wrapper', async () => {
+  const { stateCodec, valueCodec } = await partsOf(releasesWithStateCodec[0] as Version);
+  const { $sealedState } = sealSaved({ list: List([1]) }, List());
+  expect(() => stateCodec(valueCodec()).decode($sealedState)).toThrow('unknown type');
 });

@@ -12,7 +12,6 @@ export function toyMachine(): Machine {
       text += textCodec.decode(command);
       return { result: bytes(), isChanged: true };
     },
-    identify: (command) => command,
     snapshot: () => [bytes()],
     restore: async (pieces) => {
       let restored = '';

@@ -413,6 +413,22 @@ describe('an own load', () => {
     expect(machine.state).toEqual({ fee: 1, lots: OrderedMap([[7, 0]]) });
   });
 
+  it('gets the collections that its save has returned, from the bytes of 0.8', () => {
+    const { machine, apply, restore, snapshots } = withFee();
+    apply(7);
+    machine.takeSnapshot();
+    const bytes = Buffer.from(states.encode(snapshots[0]));
+    expect(bytes.toString('hex')).toBe('c100c191c40e960291a46c6f7473079207000000');
+    restore(states.decode(bytes));
+    expect(machine.state).toEqual({ fee: 1, lots: OrderedMap([[7, 0]]) });
+  });
+
+  it("gets a state with a user's key $sealedState", () => {
+    const { machine, restore } = withFee();
+    restore({ $sealedState: 1 });
+    expect(machine.state).toEqual({ fee: 1, $sealedState: 1 });
+  });
+
   it('gets no snapshot that another codec has changed', () => {
     const { machine, restore, errors } = withFee();
     restore(JSON.parse(JSON.stringify(stored())));

@@ -55,12 +55,22 @@ export function faultOf(table: TableLayout, record: unknown): string | null {
   }
 }
 
-/** A schema can fill in a field that its JSON Schema requires, so this gives it an empty record. */
+/**
+ * A schema can fill in a field that its JSON Schema requires, so this gives it an empty record. A
+ * schema that asks that record for `NAME` may make `name` of it, so that field is not needed.
+ */
 export function neededFieldsOf(table: TableLayout): string[] {
+  const asked = new Set<string>();
+  const empty = new Proxy(withDefaults(table, {}) as object, {
+    get: (record, key): unknown => (asked.add(String(key)), Reflect.get(record, key)),
+  });
+  const hasSource = (field: string): boolean =>
+    [...asked].some((key) => key !== field && key.toUpperCase() === field.toUpperCase());
   try {
-    const result = table.schema?.['~standard'].validate(withDefaults(table, {}));
+    const result = table.schema?.['~standard'].validate(empty);
     const issues = firstIssues(synchronous(result, 'a schema')?.issues ?? []);
-    return issues.flatMap(({ path }) => (path.length === 1 ? String(path[0]) : []));
+    const fields = issues.flatMap(({ path }) => (path.length === 1 ? String(path[0]) : []));
+    return fields.filter((field) => !hasSource(field));
   } catch {
     // An exception names no field.
     return [];

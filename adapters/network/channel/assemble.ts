@@ -3,7 +3,7 @@ import type { OperatorFunction } from 'rxjs';
 import type { NetworkAction } from '../../../lib/action.js';
 import type { NetworkInput } from '../../../lib/input.js';
 import { messageCodec } from '../../codec/messages.js';
-import type { NetworkEvent, TrafficObserver } from '../network.js';
+import type { Reports } from '../lasting-faults.js';
 import { networkOperator } from '../network.js';
 import { listen } from './incoming.js';
 import type { ChannelSettings } from './options.js';
@@ -22,18 +22,17 @@ export interface ChannelNetwork<C, S> extends OperatorFunction<
 
 export function networkOnChannels<C, S>(
   settings: ChannelSettings<C, S>,
-  onEvent: ((event: NetworkEvent) => void) | undefined,
-  faults: TrafficObserver | null,
+  { onEvent, onUnsendable }: Reports,
 ): ChannelNetwork<C, S> {
   const { commands, maxFrameBytes } = settings;
   const codec = messageCodec(commands);
   const streams = new ChannelStreams();
-  const network = networkOperator<C, S>({ codec, maxFrameBytes, onEvent, faults }, (report) => {
+  const network = networkOperator<C, S>({ codec, maxFrameBytes, onEvent }, (report) => {
     const sender = new PacedSender(settings, report, codec);
     const detach = streams.attach(sender);
     return {
       send: (to, bytes, message) => sender.sendMessage(to, bytes, message),
-      transfer: (install) => transferSnapshot(install, sender, settings, report, faults),
+      transfer: (install) => transferSnapshot(install, sender, settings, report, onUnsendable),
       input$: listen(sender, streams, settings, report),
       close: () => {
         detach();

@@ -10,7 +10,7 @@ import type { NodeId } from '../../../lib/position.js';
 import { warnOfExtensions } from '../../codec/extensions.js';
 import { stateCodec } from '../../codec/state-codec.js';
 import type { Codec } from '../../codec/values.js';
-import { lastingFaults } from '../lasting-faults.js';
+import { withWarnings } from '../lasting-faults.js';
 import type { ChannelNetwork } from './assemble.js';
 import { networkOnChannels } from './assemble.js';
 import type { Channel, ChannelNetworkOptions, PeerChannel } from './options.js';
@@ -53,7 +53,7 @@ export type { WebSocketChannelOptions } from './websocket-channel.js';
 export function channelNetwork<C, S>(options: ChannelNetworkOptions<C, S>): ChannelNetwork<C, S> {
   warnOfExtensions();
   const settings = channelSettingsOf({ ...options, snapshots: snapshotCodecOf(options) });
-  return networkOnChannels(settings, options.onEvent, lastingFaults(settings, silenceCauses));
+  return withWarnings(settings, silenceCauses, (reports) => networkOnChannels(settings, reports));
 }
 
 /** With the files of a `diskStore`, a cluster works until a node needs a snapshot. */

@@ -84,7 +84,7 @@ export type ChannelSettings<C, S> = Required<
 > & {
   /** A digest of the initial voters, or null. */
   readonly voters: number | null;
-  readonly onEvent?: unknown;
+  readonly onEvent?: (event: NetworkEvent) => void;
 };
 
 /** Throws a RangeError that names the option. */

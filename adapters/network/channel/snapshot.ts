@@ -3,8 +3,7 @@ import type { Observable } from 'rxjs';
 import { catchError, concat, defer, ignoreElements, timer } from 'rxjs';
 import { packSnapshot } from '../../codec/entries.js';
 import { errorMessage } from '../../errors.js';
-import type { InstallSnapshot, NetworkEvent, TrafficObserver } from '../network.js';
-import { preparing } from '../network.js';
+import type { InstallSnapshot, NetworkEvent } from '../network.js';
 import type { Content } from './frames.js';
 import type { ChannelSettings } from './options.js';
 import type { ChannelSender } from './outgoing.js';
@@ -26,7 +25,7 @@ export function transferSnapshot<C, S>(
   sender: ChannelSender,
   settings: ChannelSettings<C, S>,
   report: (event: NetworkEvent) => void,
-  faults: TrafficObserver | null,
+  onUnsendable?: (error: unknown) => void,
 ): Observable<never> {
   const { handshakeTimeoutMs, id, scheduler, stallTimeoutMs } = settings;
   const post = (contentOf: (ask: number) => Content): Observable<never> =>
@@ -34,11 +33,14 @@ export function transferSnapshot<C, S>(
       ? new PartWriter(to, sender, settings).transfer('snapshot', [contentOf(sender.nextAsk())])
       : sender.ask(to, contentOf, stallTimeoutMs, [0]);
   return defer(() => {
-    const bytes = preparing(faults, () => {
-      const packed = packSnapshot(snapshot, settings.snapshots);
-      if (packed.length > settings.maxSnapshotBytes) throw new Error('too large');
-      return packed;
-    });
+    let bytes: Uint8Array;
+    try {
+      bytes = packSnapshot(snapshot, settings.snapshots);
+      if (bytes.length > settings.maxSnapshotBytes) throw new Error('too large');
+    } catch (error) {
+      onUnsendable?.(error);
+      throw error;
+    }
     if (to === id) throw new Error('the receiver is this node');
     return concat(
       sender.ask(to, (ask) => ({ type: 'ask', ask }), handshakeTimeoutMs, asksMs),

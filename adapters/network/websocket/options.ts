@@ -135,7 +135,7 @@ export type Defaulted<C, S> = Required<
   readonly lineage?: LineageCheck | undefined;
   /** A digest of the initial voters, or empty. */
   readonly voters: string;
-  readonly onEvent?: unknown;
+  readonly onEvent?: (event: NetworkEvent) => void;
 };
 
 /** The settings of a connection. */

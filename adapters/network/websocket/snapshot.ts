@@ -39,8 +39,8 @@ import {
   isSnapshotLost,
   outgoingOf,
 } from '../../codec/snapshot-store.js';
-import type { InstallSnapshot, TrafficObserver } from '../network.js';
-import { backoffMs, preparing } from '../network.js';
+import type { InstallSnapshot } from '../network.js';
+import { backoffMs } from '../network.js';
 import { decodeControlFrame } from './handshake.js';
 import type { Settings } from './options.js';
 import { dial } from './outgoing.js';
@@ -62,7 +62,7 @@ const digests = valueCodec<string>();
 export function transferSnapshot<C, S>(
   install: InstallSnapshot<C, S>,
   settings: Settings<C, S>,
-  faults: TrafficObserver | null,
+  onUnsendable?: (error: unknown) => void,
 ): Observable<never> {
   const { maxSnapshotBytes, peers, report, scheduler, snapshots, stallTimeoutMs: each } = settings;
   const { to, snapshot } = install;
@@ -72,14 +72,17 @@ export function transferSnapshot<C, S>(
     const address = peers(to);
     if (to === settings.id) throw new Error('the receiver is this node');
     if (address === undefined) throw new Error('its address is not known');
-    const outgoing = preparing(faults, () => {
-      const prepared = outgoingOf(snapshots, snapshot.data);
-      const { bytes } = prepared;
+    let outgoing: OutgoingSnapshot;
+    try {
+      outgoing = outgoingOf(snapshots, snapshot.data);
+      const { bytes } = outgoing;
       if (bytes > maxSnapshotBytes) {
         throw new Error(`it has ${bytes} bytes, and maxSnapshotBytes is ${maxSnapshotBytes}`);
       }
-      return prepared;
-    });
+    } catch (error) {
+      onUnsendable?.(error);
+      throw error;
+    }
     return dial(to, address, 'snapshot', settings).pipe(
       switchMap((socket) => upload(socket, install, outgoing, settings)),
     );

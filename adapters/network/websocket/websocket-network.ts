@@ -16,11 +16,12 @@ import { messageCodec } from '../../codec/messages.js';
 import type { SnapshotStore } from '../../codec/snapshot-store.js';
 import { encodedSnapshots } from '../../codec/snapshot-store.js';
 import type { Codec } from '../../codec/values.js';
-import { lastingFaults } from '../lasting-faults.js';
+import type { Reports } from '../lasting-faults.js';
+import { withWarnings } from '../lasting-faults.js';
 import { networkOperator } from '../network.js';
 import { Group, joinServer, serverOfSockets } from './group.js';
 import { acceptor } from './incoming.js';
-import type { PeerSocket, Settings, WebsocketNetworkOptions } from './options.js';
+import type { Defaulted, PeerSocket, Settings, WebsocketNetworkOptions } from './options.js';
 import { defaultMaxFrameBytes, settingsOf } from './options.js';
 import type { PeerLink } from './outgoing.js';
 import { peerLink } from './outgoing.js';
@@ -69,16 +70,22 @@ export function websocketNetwork<C, S>(
 ): OperatorFunction<NetworkAction<C, S>, NetworkInput<C, S>> {
   warnOfExtensions();
   const defaulted = settingsOf({ ...options, snapshots: snapshotStoreOf(options.snapshots) });
+  return withWarnings(defaulted, silenceCauses, (reports) => networkOnSockets(defaulted, reports));
+}
+
+function networkOnSockets<C, S>(
+  defaulted: Defaulted<C, S>,
+  { onEvent, onUnsendable }: Reports,
+): OperatorFunction<NetworkAction<C, S>, NetworkInput<C, S>> {
   const { commands, maxFrameBytes } = defaulted;
   // Short messages share Node's pool: a new ArrayBuffer for each takes longer than encoding it.
   const codec = messageCodec(commands, (length) => Buffer.allocUnsafe(length));
-  const faults = lastingFaults(defaulted, silenceCauses);
-  return networkOperator({ codec, maxFrameBytes, onEvent: options.onEvent, faults }, (report) => {
+  return networkOperator({ codec, maxFrameBytes, onEvent }, (report) => {
     const settings: Settings<C, S> = { ...defaulted, report };
     const receiver = new SnapshotReceiver(settings.snapshots, settings.maxSnapshotBytes);
     return {
       ...peerLinks(settings),
-      transfer: (install) => transferSnapshot(install, settings, faults),
+      transfer: (install) => transferSnapshot(install, settings, onUnsendable),
       input$: new Observable((subscriber) => {
         const group = new Group(settings, defaulted, subscriber);
         const input$ = settings.sockets.pipe(

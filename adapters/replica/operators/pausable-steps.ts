@@ -1,5 +1,5 @@
 import type { Observable, SchedulerLike } from 'rxjs';
-import { dematerialize, EMPTY, finalize, materialize, scheduled, switchMap } from 'rxjs';
+import { EMPTY, endWith, finalize, map, scheduled, switchMap, takeWhile } from 'rxjs';
 
 /**
  * Like `scheduled`, but it takes no step during a pause.
@@ -14,10 +14,14 @@ export function pausableSteps<T>(
 ): Observable<T> {
   // It has no `return`, with which `scheduled` would close the generator at the first pause.
   const remaining: Iterable<T> = { [Symbol.iterator]: () => ({ next: () => steps.next() }) };
-  const remaining$ = scheduled(remaining, scheduler).pipe(materialize());
+  const remaining$ = scheduled(remaining, scheduler).pipe(
+    map((value) => ({ value })),
+    endWith(null),
+  );
   return isPaused$.pipe(
     switchMap((isPaused) => (isPaused ? EMPTY : remaining$)),
-    dematerialize(),
+    takeWhile((step) => step !== null),
+    map(({ value }) => value),
     finalize(() => steps.return(undefined)),
   );
 }

@@ -61,9 +61,11 @@ export async function loadEntries(
   if (isLoaded(entries)) return entries;
   const stored = await reader?.read(entries);
   const first = entries.prevPosition.index + 1;
-  const commands = entries.commands?.map((batch, at) =>
-    isPlaceholder(batch) ? (stored?.get(first + at) ?? batch) : batch,
-  );
+  const commands = entries.commands?.map((batch, at) => {
+    const bytes = isPlaceholder(batch) ? stored?.get(first + at) : undefined;
+    if (bytes === undefined) return batch;
+    return (reader?.decode?.(bytes) as Batch | undefined) ?? bytes;
+  });
   const result = { ...entries, commands: commands ?? null };
   return isLoaded(result) ? result : null;
 }

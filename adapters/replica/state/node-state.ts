@@ -10,7 +10,7 @@ import type { StateMachine } from '../../state-machine/state-machine.js';
 import { onEach } from '../duties/duty.js';
 import type { Checkpoint } from '../file/checkpoint.js';
 import type { FiledState } from '../file/filed-state.js';
-import type { LargeData } from '../large-data.js';
+import type { Extensions } from '../extensions.js';
 import { maxTrailerBytes } from '../machine.js';
 import type { NodeParts } from '../node-parts.js';
 import type { Batch } from '../operators/unloading.js';
@@ -48,7 +48,7 @@ export function validateStateOptions({ limits, snapshotEvery }: NodeOptions): vo
 
 export function nodeState<S>(
   parts: NodeParts,
-  largeData: LargeData | undefined,
+  { largeData, unloader }: Extensions,
   store: ReplicaStore<S>,
   checkpoint: Checkpoint | null,
 ): NodeState<S> {
@@ -78,7 +78,7 @@ export function nodeState<S>(
     },
     trailerBytes: machine.trailer ? maxTrailerBytes : 0,
     unpack: (batch) => unpackBatch(batch as Bytes),
-    loadEntries: (entries) => largeData?.loadEntriesToApply(entries, store.reader) ?? entries,
+    loadEntries: (entries) => unloader?.loadEntriesToApply(entries, store.reader) ?? entries,
     save: () => saved.save(),
     load: (snapshot) => saved.load(snapshot).then(() => replicated),
     check: machine.replay,

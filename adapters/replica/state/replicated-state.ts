@@ -153,12 +153,11 @@ export class ReplicatedState {
   private applyOnce({ requestId, command }: LoggedCommand, at: CommandPosition): Applied {
     if (requestId === null) return this.machine.apply(command, at, false);
     // A client never gives one number to two commands, but a text may be used twice by mistake.
-    const digest = typeof requestId === 'string' ? digestOf(this.machine.identify(command)) : 0;
+    const digest = typeof requestId === 'string' ? digestOf(command) : 0;
     const id = parseRequestId(requestId);
     const earlier = this.sessions.find(id);
     if (earlier !== undefined) {
-      // A snapshot of an older node has the digests of the bytes themselves.
-      if (earlier.digest !== digest && earlier.digest !== digestOf(command)) {
+      if (earlier.digest !== digest) {
         throw new Error(`the request id ${String(requestId)} belongs to another command`);
       }
       if (typeof earlier.result === 'string') throw new Error(earlier.result);

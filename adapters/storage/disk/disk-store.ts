@@ -8,6 +8,7 @@ import { ConfigError, recoveredOf } from '../../../lib/config.js';
 import type { LogPosition, NodeId } from '../../../lib/position.js';
 import { comparePositions, origin, samePosition } from '../../../lib/position.js';
 import { warnOfExtensions } from '../../codec/extensions.js';
+import { decodeApart } from '../../codec/isolation.js';
 import type { Codec } from '../../codec/values.js';
 import { released, storeOf } from '../group-commit.js';
 import { damaged } from '../records.js';
@@ -247,6 +248,7 @@ async function openStore<C, S>(
     voteMarks,
     reader: {
       read: (entries) => reader.read(entries),
+      decode: (bytes) => decodeApart(commands, bytes),
       retainAfter: (index) => log.retainAfter(index),
     },
     savePeerLogs: () => acknowledged.note({}),

@@ -16,6 +16,12 @@ const tables = {
   twins: table(z.object({ url: text, URL: text }).partial()),
   caught: table(z.object({ id: text.catch('none') })),
   filled: table(z.object({ id: z.preprocess((id) => id ?? 'none', text) })),
+  mapped: table(
+    z.preprocess(
+      (row: Record<string, unknown>) => ({ ...row, name: row['name'] ?? row['NAME'] }),
+      z.looseObject({ name: text }),
+    ),
+  ),
   fallen: table(v.object({ id: v.fallback(v.string(), 'none'), note: v.nullish(v.string()) })),
   untyped: table(z.unknown()),
 };
@@ -98,6 +104,7 @@ describe('a file that is valid as written', () => {
     ['loose --key id --ignore age', 'id,name,AGE\n1,Ann,7', { 1: { name: 'Ann', AGE: '7' } }],
     ['caught --key ID', 'ID\na', { a: { id: 'none' } }],
     ['filled --key ID', 'ID\na', { a: { id: 'none' } }],
+    ['mapped --key id', 'id,NAME\na,Ann', { a: { name: 'Ann', NAME: 'Ann' } }],
     ['fallen --key ID', 'ID,NOTE\na,', { a: { id: 'none' } }],
     [
       'untyped --key ID --types ID=text,NAME=text',
