@@ -7,13 +7,12 @@ import { Administration } from './duties/administration.js';
 import type { nameHistory } from './duties/history-naming.js';
 import type { MemberLimits } from './duties/member-limits.js';
 import type { LargeData } from './large-data.js';
-import { loadEntriesToApply, loadOutgoingEntries, unloading } from './operators/unloading.js';
+import { unloader } from './operators/unloading.js';
 import { RecentCommands } from './recent-commands.js';
 import type { archiveDuty } from './state/committed-log.js';
 import { answersTo } from './watch.js';
 
 const watches = { RecentCommands, answersTo };
-const unloader = { unloading, loadOutgoingEntries, loadEntriesToApply };
 
 export interface Extensions {
   /** Changes the members and the leader on request. A room has `steering` instead. */

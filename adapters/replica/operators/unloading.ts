@@ -157,3 +157,6 @@ export function loadOutgoingEntries<S>(
       });
     });
 }
+
+/** The parts that a node needs together: see `Extensions`. */
+export const unloader = { unloading, loadOutgoingEntries, loadEntriesToApply };

@@ -10,7 +10,8 @@ import type { StateMachine } from '../../state-machine/state-machine.js';
 import { onEach } from '../duties/duty.js';
 import type { Checkpoint } from '../file/checkpoint.js';
 import type { FiledState } from '../file/filed-state.js';
-import type { Extensions } from '../extensions.js';
+import type { LargeData } from '../large-data.js';
+import type { unloader as Unloader } from '../operators/unloading.js';
 import { maxTrailerBytes } from '../machine.js';
 import type { NodeParts } from '../node-parts.js';
 import type { Batch } from '../operators/unloading.js';
@@ -48,7 +49,7 @@ export function validateStateOptions({ limits, snapshotEvery }: NodeOptions): vo
 
 export function nodeState<S>(
   parts: NodeParts,
-  { largeData, unloader }: Extensions,
+  { largeData, unloader }: { readonly largeData?: LargeData; readonly unloader?: typeof Unloader },
   store: ReplicaStore<S>,
   checkpoint: Checkpoint | null,
 ): NodeState<S> {

@@ -95,8 +95,8 @@ export const pieces: readonly Mutant[] = [
     name: 'a continued transfer repeats the first pieces',
     failure: 'C12',
     file: 'adapters/network/websocket/snapshot.ts',
-    before: 'snapshots.read(snapshot.data, first)',
-    after: 'snapshots.read(snapshot.data)',
+    before: 'outgoing.read(first)',
+    after: 'outgoing.read(0)',
     scenario: 'sent: reset',
   },
   {
