@@ -410,3 +410,36 @@ it('a candidate that lost its disk returns, although no other node has its term'
   expect(checker.view(leader).term).toBe(term);
   expect(cluster.violation).toBeNull();
 });
+
+it('a node that lost its disk returns, although a crash has erased the highest term', () => {
+  const cluster = scriptedRun();
+  const { checker, time } = cluster.world;
+  const leader = cluster.leader();
+  cluster.advance(1000);
+  const { term } = checker.view(leader);
+  const [candidate, lost] = ['a', 'b', 'c']
+    .filter((id) => id !== leader)
+    .map((id) => cluster.member(id));
+  if (!candidate || !lost) throw new Error('expected two followers');
+  candidate.stalledUntilMs = time.now + 100;
+  candidate.inject({ type: 'received', message: { type: 'timeoutNow', from: leader, term } });
+  cluster.advance(10);
+  expect(checker.view(candidate.id).term).toBe(term + 1);
+
+  const faults: unknown = new RareFaults(cluster.world, new Map(), () => undefined);
+  (faults as { loseDisk(member: unknown): void }).loseDisk(lost);
+  // No part of the pending write survives.
+  const below = vi.spyOn(Random.prototype, 'below').mockReturnValue(0);
+  candidate.crash();
+  below.mockRestore();
+  candidate.start();
+  expect(checker.view(candidate.id).term).toBe(term);
+  cluster.advance(500);
+  cluster.propose(leader);
+  cluster.advance(2000);
+  expect([lost.isDiskLost, checker.view(leader).term, cluster.violation]).toEqual([
+    false,
+    term,
+    null,
+  ]);
+});

@@ -74,10 +74,13 @@ export class RareFaults<State, Command> {
   private loseDisk(member: SimulatedMember<State, Command>): void {
     const { time, profile, checker, history } = this.world;
     member.loseDisk();
-    const newest = checker.newestPosition(member.id);
+    let newest = checker.newestPosition(member.id);
     history.add(member.id, 'X', () => 'loses its disk');
     const retry = (): void => {
       const { last } = checker.commits;
+      // A crash may have erased a term that was not durable, and no leader may ever reach it.
+      const current = checker.newestPosition(member.id);
+      if (current.term < newest.term) newest = current;
       if (comparePositions(last, newest) <= 0) {
         time.after(profile.heartbeatMs, retry);
         return;
