@@ -22,6 +22,11 @@ export type Role = 'follower' | 'candidate' | 'leader';
 export interface ClockAction {
   readonly type: 'setElectionTimeout';
   readonly role: Role;
+  /**
+   * 2, 4 or 8 while slow links or disks make the node wait that many times as long. The node counts
+   * timeouts by itself, so a clock must keep its times.
+   */
+  readonly patience?: number;
 }
 
 /** "Persistent state on all servers" (Figure 2). */

@@ -7,7 +7,7 @@
  */
 import type { Action, NetworkAction } from './action.js';
 import type { AppendEntriesCall, Message } from './message.js';
-import type { LogIndex, NodeGeneration, NodeId } from './position.js';
+import type { LogIndex, NodeGeneration, NodeId, Term } from './position.js';
 import type { State } from './state.js';
 
 /**
@@ -42,8 +42,14 @@ export class Peer {
   /** From the newest reply. A change means that the peer has restarted. */
   generation: NodeGeneration | null = null;
   priority = 1;
-  /** The leadership was offered to it in this term. */
-  wasPreferred = false;
+  /** How often it was offered the leadership since it has last led. Outlasts a term. */
+  offers = 0;
+  /** The heartbeats until this node may offer it the leadership again. */
+  offerWait = 0;
+  /** The consecutive checkpoints at which it has kept up. */
+  checkpoints = 0;
+  /** The call that this node has waited for in vain while the peer was its leader. */
+  overdueCall: { readonly term: Term; readonly round: number } | null = null;
   /** The newest call that was answered. */
   ackRound = 0;
   /** Ignore refusals of calls up to this round: `next` has gone back since. */
@@ -89,8 +95,10 @@ export class Peer {
     this.start = next;
     this.goBack(next, round);
     this.probing = this.snapshotDue = this.snapshotUnderway = false;
-    this.callDue = this.wasPreferred = false;
-    this.compactionsLeft = this.retainedLag = 0;
+    this.callDue = false;
+    this.compactionsLeft = this.retainedLag = this.checkpoints = 0;
+    // A single takeover can fail by chance, together with the leader that has offered it.
+    if (this.offers === 1) this.offerWait = 0;
     this.generation = null;
     this.ackRound = 0;
     this.answerFloor = round;

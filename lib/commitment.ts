@@ -8,6 +8,7 @@ import { onSnapshotDurable } from './compaction.js';
 import { countVotes } from './election.js';
 import { ensure } from './invariant.js';
 import { onConfigCommitted } from './membership.js';
+import { noteWrite } from './patience.js';
 import type { LogIndex } from './position.js';
 import { quorumValue } from './quorum.js';
 import { heartbeat } from './reads.js';
@@ -54,6 +55,7 @@ export function onPersisted<C, S>(state: State<C, S>, sequence: number, skipped?
   ensure(sequence <= state.sequence, () => `write ${sequence} was never issued`);
   if (!(sequence > state.persistedSequence)) return;
   state.persistedSequence = sequence;
+  noteWrite(state);
   const { writes } = state;
   while (writes.length > 0) {
     const write = writes[0] as Write<S>;

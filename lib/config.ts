@@ -28,7 +28,8 @@ export interface Limits {
   readonly waitingReads: number;
   /**
    * Heartbeat intervals without an answer of a quorum, or of the leader's own disk, after which a
-   * leader steps down (thesis §6.2). Default 10.
+   * leader steps down (thesis §6.2). Default 10. After signs of slow links or disks, a leader waits
+   * up to eight times as long.
    */
   readonly maxHeartbeatsWithoutQuorum: number;
   /** @deprecated Use `maxHeartbeatsWithoutQuorum`. */
@@ -100,6 +101,9 @@ export interface RaftConfig<C = unknown, S = unknown> extends Partial<Recovered<
    * With `'never'` the node votes, and starts no election. If it has newer entries than the other
    * running nodes, they can't get its vote (§5.4.1). The cluster can then stay without a leader
    * until you set its priority to 0.
+   *
+   * After each failed takeover, leaders wait twice as long before they try that voter again, up to
+   * 2,048 heartbeats.
    *
    * The priority belongs to the node, not to the cluster: a restart or the input `priorityChanged`
    * can change it. Two nodes that disagree about it do no harm.

@@ -14,10 +14,19 @@ import type {
   RequestVoteReply,
   TimeoutNow,
 } from './message.js';
+import {
+  giveUp,
+  hasMinimumElapsed,
+  noteSign,
+  startLeading,
+  startWait,
+  waitForLeader,
+} from './patience.js';
 import type { NodeId, Term } from './position.js';
 import { hasQuorum } from './quorum.js';
 import { hasLostQuorum, heartbeat, refuseReads } from './reads.js';
 import type { State } from './state.js';
+import { noteTakeover } from './takeover.js';
 import { continueTransfer, endTransfer } from './transfer.js';
 
 /**
@@ -45,7 +54,7 @@ export function becomeFollower<C, S>(
     state.hardStateDue = true;
   }
   if (state.role === 'leader') {
-    state.timerDue = true;
+    startWait(state);
     state.leaderAlive = false;
   }
   state.role = 'follower';
@@ -73,7 +82,7 @@ export function followLeader<C, S>(state: State<C, S>, from: NodeId, term: Term)
   if (state.preVoting) endPreVote(state);
   state.leaderId = from;
   state.leaderAlive = true;
-  state.timerDue = true;
+  waitForLeader(state);
   if (state.transfer !== null) endTransfer(state, from);
 }
 
@@ -98,7 +107,7 @@ export function becomeCandidate<C, S>(state: State<C, S>): void {
   state.role = 'candidate';
   state.votedFor = state.id;
   state.leaderAlive = false;
-  state.timerDue = true;
+  startWait(state);
   state.campaignDue = true;
 }
 
@@ -119,6 +128,7 @@ function becomeLeader<C, S>(state: State<C, S>): void {
   state.heartbeatsWithoutQuorum = 0;
   state.lastQuorumRound = state.round;
   state.lastPersisted = -1;
+  startLeading(state);
   state.timerDue = true;
   state.callsDue = true;
 }
@@ -144,6 +154,7 @@ export function onTimedOut<C, S>(state: State<C, S>): void {
   state.renewTermLimit();
   if (state.role === 'leader') {
     if (hasLostQuorum(state)) {
+      giveUp(state);
       becomeFollower(state, state.currentTerm, null);
     } else {
       heartbeat(state);
@@ -155,7 +166,13 @@ export function onTimedOut<C, S>(state: State<C, S>): void {
   state.leaderAlive = false;
   const hadLeader = state.leaderId !== null;
   state.timeoutsWithoutLeader = hadLeader ? 1 : state.timeoutsWithoutLeader + 1;
-  if (!mayCampaign(state)) return;
+  giveUp(state);
+  if (state.removedAt !== null) loseLeader(state);
+  if (mayCampaign(state)) campaign(state);
+  startWait(state);
+}
+
+function campaign<C, S>(state: State<C, S>): void {
   if (state.priority > 0 || state.timeoutsWithoutLeader > skippedTimeouts) startPreVote(state);
   else loseLeader(state);
 }
@@ -238,6 +255,7 @@ export function onPreVoteReply<C, S>(state: State<C, S>, reply: PreVoteReply): v
   if (state.peer(reply.from) === undefined) {
     state.drop(reply.from, 'notMember');
   } else if (!state.preVoting || reply.round !== state.preVoteRound) {
+    if (reply.round <= (state.patience.overdue?.preVoteRound ?? -1)) noteSign(state);
     state.drop(reply.from, 'staleRound');
   } else {
     state.preVoteTerm = Math.max(state.preVoteTerm, reply.term);
@@ -259,8 +277,8 @@ export function onTimeoutNow<C, S>(state: State<C, S>, { from, term }: TimeoutNo
 }
 
 /** No message of a leader has arrived within the minimum election timeout. */
-export function onMinimumElapsed<C, S>(state: State<C, S>): void {
-  state.leaderAlive = false;
+export function onMinimumElapsed<C, S>(state: State<C, S>, minimums = 1): void {
+  if (state.role !== 'leader' && hasMinimumElapsed(state, minimums)) state.leaderAlive = false;
 }
 
 /** True if this node leads, or has recently received a message from a leader. */
@@ -296,13 +314,14 @@ export function onRequestVoteCall<C, S>(state: State<C, S>, call: RequestVoteCal
     state.drop(call.from, 'invalid');
     return;
   }
+  if (call.term > state.currentTerm) noteTakeover(state, call);
   if (call.term > state.currentTerm) becomeFollower(state, call.term, null);
   // A delayed request of an older term must not replace the answer to the newer one.
   state.votesDue.set(call.from, Math.max(call.term, state.votesDue.get(call.from) ?? 0));
   const free = state.votedFor === null || state.votedFor === call.from;
   const upToDate = state.isUpToDate(call.lastPosition);
   if (call.term < state.currentTerm || state.leaderId !== null || !free || !upToDate) return;
-  state.timerDue = true;
+  startWait(state);
   if (state.votedFor === call.from) return;
   state.votedFor = call.from;
   state.hardStateDue = true;
@@ -325,6 +344,7 @@ export function onRequestVoteReply<C, S>(state: State<C, S>, reply: RequestVoteR
     else becomeFollower(state, reply.term, null);
     return;
   }
+  if (reply.term <= (state.patience.overdue?.term ?? -1)) noteSign(state);
   if (reply.term < state.currentTerm) {
     state.drop(reply.from, 'staleTerm');
     return;

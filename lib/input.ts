@@ -20,6 +20,16 @@ export type ClockInput =
    */
   | { readonly type: 'timedOut' };
 
+/**
+ * A follower's timer does not fire while it hears from its leader. So `clock` notes on the next
+ * `minimumElapsed` how long that was. The property is not enumerable. Without it, a node remembers
+ * signs of slowness for longer.
+ */
+export interface ClockGap {
+  /** The time since the clock's last input, in minimum election timeouts. */
+  readonly minimums?: number;
+}
+
 /** All writes up to and including `sequence` are durable. */
 export interface StorageInput {
   readonly type: 'persisted';

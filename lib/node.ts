@@ -21,7 +21,7 @@ import {
   onTimeoutNow,
 } from './election.js';
 import type { LogEntries } from './entries.js';
-import type { Input } from './input.js';
+import type { ClockGap, Input } from './input.js';
 import { onClusterProposed, onConfigProposed, onRemovalNotice } from './membership.js';
 import type { Message, RareMessage } from './message.js';
 import { hasSafeNumbers } from './message.js';
@@ -148,6 +148,11 @@ export class Node<C = unknown, S = unknown> {
     return this.state.leaderId;
   }
 
+  /** 1, or 2, 4 or 8 while slow links or disks make the node wait that many times as long. */
+  get patience(): number {
+    return this.state.patience.factor;
+  }
+
   get commitIndex(): LogIndex {
     return this.state.commitIndex;
   }
@@ -235,7 +240,7 @@ export class Node<C = unknown, S = unknown> {
     switch (input.type) {
       case 'minimumElapsed':
         // A new timer is pending, so this input belongs to an old one.
-        if (!state.timerDue) onMinimumElapsed(state);
+        if (!state.timerDue) onMinimumElapsed(state, (input as ClockGap).minimums);
         return;
       case 'timedOut':
         if (!state.timerDue) onTimedOut(state);

@@ -7,6 +7,7 @@
  * after the request, and answers when the state machine has applied that index. One round confirms
  * all waiting reads.
  */
+import { hasWaitedTooLong } from './patience.js';
 import type { LogIndex } from './position.js';
 import { quorumValue } from './quorum.js';
 import type { State } from './state.js';
@@ -82,5 +83,5 @@ export function hasLostQuorum<C, S>(state: State<C, S>): boolean {
   if (isAnswered) state.lastQuorumRound = Math.min(round, state.round);
   state.lastPersisted = state.persistedSequence;
   state.heartbeatsWithoutQuorum = isAnswered && written ? 0 : state.heartbeatsWithoutQuorum + 1;
-  return state.heartbeatsWithoutQuorum >= state.limits.maxHeartbeatsWithoutQuorum;
+  return hasWaitedTooLong(state, isAnswered, written);
 }

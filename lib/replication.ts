@@ -10,8 +10,11 @@ import { maxEntriesPerMessage } from './config.js';
 import { areWellFormed, lastIndex, lastTerm } from './entries.js';
 import { ensure } from './invariant.js';
 import type { AppendEntriesCall, AppendEntriesReply } from './message.js';
+import { noteCall, noteSign } from './patience.js';
 import type { LogIndex, LogPosition } from './position.js';
+import { quorumRound } from './reads.js';
 import type { State } from './state.js';
+import { noteLeader } from './takeover.js';
 
 /** At most this many leaders of older terms get a reply in one turn. */
 const maxStaleLeaders = 64;
@@ -43,6 +46,7 @@ function isOverloaded<C, S>(state: State<C, S>, count: number): boolean {
 
 /** AppendEntries on a follower. New entries are acknowledged when they are durable. */
 export function onAppendEntriesCall<C, S>(state: State<C, S>, call: AppendEntriesCall<C>): void {
+  noteCall(state, call);
   if (isStale(state, call) || !isValidCall(state, call)) return;
   const { entries } = call;
   const conflict = firstConflict(state, entries);
@@ -64,6 +68,7 @@ export function onAppendEntriesCall<C, S>(state: State<C, S>, call: AppendEntrie
   state.matchedIndex = Math.max(state.matchedIndex, established);
   state.commitIndex = Math.max(state.commitIndex, Math.min(call.commitIndex, established));
   if (entries.length === 0 || state.durableIndex >= established) state.acknowledgeDue = true;
+  noteLeader(state, state.peer(call.from));
 }
 
 /** "Reply false if term < currentTerm" (Figure 2). The reply contains the newer term. */
@@ -152,6 +157,7 @@ export function onAppendEntriesReply<C, S>(state: State<C, S>, reply: AppendEntr
     return;
   }
   if (state.role !== 'leader' || reply.term < state.currentTerm) {
+    noteLateReply(state, peer, reply);
     state.drop(reply.from, 'staleTerm');
     return;
   }
@@ -176,6 +182,14 @@ export function onAppendEntriesReply<C, S>(state: State<C, S>, reply: AppendEntr
   if (!reply.refused) onAcknowledged(state, peer, reply.lastPosition.index, isNew);
   else if (isNew) onRefused(state, peer, reply.lastPosition);
   else state.drop(reply.from, 'staleRound');
+}
+
+/** A leader has stepped down. If a quorum answers after all, it was only slow. */
+function noteLateReply<C, S>(state: State<C, S>, peer: Peer, reply: AppendEntriesReply): void {
+  if (state.role === 'leader' || reply.term !== state.patience.overdue?.term) return;
+  if (reply.round <= Math.max(peer.ackRound, state.lastQuorumRound)) return;
+  peer.ackRound = reply.round;
+  if (quorumRound(state) > state.lastQuorumRound) noteSign(state);
 }
 
 /** A follower can only acknowledge an entry that the leader has. */

@@ -12,6 +12,7 @@ import { isVoter, uniqueNodes } from './cluster-config.js';
 import type { Limits, RaftConfig } from './config.js';
 import { initialConfigOf, limitsOfNode, priorityOf, recoveredOf, unloadOf } from './config.js';
 import { Log } from './log.js';
+import { newPatience } from './patience.js';
 import type { LogIndex, LogPosition, NodeGeneration, NodeId, Term } from './position.js';
 import { comparePositions, origin } from './position.js';
 import type { Snapshot } from './snapshot.js';
@@ -43,7 +44,7 @@ export interface Transfer {
   /** Null: the leader began the transfer by itself. */
   readonly proposal: number | null;
   readonly target: NodeId;
-  /** Heartbeats since it began. */
+  /** Heartbeats since it began. A distant target starts below 0, which gives it more time. */
   heartbeats: number;
   /** Send TimeoutNow as soon as the target has the whole log. */
   mustSendTimeoutNow: boolean;
@@ -91,6 +92,7 @@ export class State<C, S> {
 
   /** Consecutive election timeouts without a leader. */
   timeoutsWithoutLeader = 0;
+  readonly patience = newPatience();
 
   // Volatile state on candidates.
   readonly votes = new Set<NodeId>();
@@ -122,6 +124,8 @@ export class State<C, S> {
   lastPersisted = 0;
   /** Remains after the leader has stepped down, until the next leader is known. */
   transfer: Transfer | null = null;
+  /** What a distant node must have by the next checkpoint to take over: see `takeover.ts`. */
+  checkpoint = { heartbeats: 0, round: 0, index: 0 };
   /** The last final configuration whose commitment was handled. */
   handledConfigIndex: LogIndex = 0;
   /** The committed configuration leaves this leader out: it steps down after the next messages. */

@@ -9,7 +9,7 @@
  * No message leaves while a term or a vote is not durable: "persistent state on all servers,
  * updated on stable storage before responding to RPCs" (Figure 2).
  */
-import type { Action } from './action.js';
+import type { Action, ClockAction } from './action.js';
 import { addressed, renderCalls, settleCalls } from './calls.js';
 import { isVoter, uniqueNodes } from './cluster-config.js';
 import { acknowledgedIndex } from './commitment.js';
@@ -48,7 +48,7 @@ export function render<C, S>(state: State<C, S>): Action<C, S>[] {
   if (state.roleDue) renderRole(state, actions);
   const { latestConfig: config, latestConfigIndex: index } = state.log;
   if (config !== state.reportedConfig) actions.push({ type: 'configChanged', config, index });
-  if (state.timerDue) actions.push({ type: 'setElectionTimeout', role: state.role });
+  if (state.timerDue) actions.push(timerOf(state));
   if (state.hardStateDurable) renderMessages(state, actions);
   if (isPersistDue(state)) renderPersist(state, actions);
   if (isInstallationDue(state)) renderInstallations(state, actions);
@@ -60,6 +60,11 @@ export function render<C, S>(state: State<C, S>): Action<C, S>[] {
   }
   if (state.dropsDue.length > 0) renderDrops(state, actions);
   return actions;
+}
+
+function timerOf<C, S>({ role, patience: { factor } }: State<C, S>): ClockAction {
+  const type = 'setElectionTimeout';
+  return factor === 1 ? { type, role } : { type, role, patience: factor };
 }
 
 function renderDrops<C, S>(state: State<C, S>, actions: Action<C, S>[]): void {
@@ -81,10 +86,11 @@ function settle<C, S>(state: State<C, S>): void {
   if (state.roleDue) settleRole(state);
   state.reportedConfig = state.log.latestConfig;
   state.reportedCommitIndex = state.commitIndex;
-  state.timerDue = false;
   const installs = isInstallationDue(state);
   if (state.hardStateDurable) settleMessages(state);
   if (isPersistDue(state)) settlePersist(state);
+  if (state.timerDue) state.patience.timerSequence = state.sequence;
+  state.timerDue = false;
   if (installs) settleInstallations(state);
   if (state.reads.length > 0) state.reads.splice(0, readyReads(state, state.applyTo));
   if (state.applyTo > state.appliedIndex) state.log.unloadUpTo(state.applyTo);
@@ -156,6 +162,8 @@ function renderReplies<C, S>(state: State<C, S>, actions: Action<C, S>[]): void 
   // A leader may have appeared since the request.
   const preVotes = isLeaderAlive(state) ? [] : state.preVotesDue;
   for (const [to, round] of preVotes) {
+    // The reply would make a candidate leave the term that it may win with this node's vote.
+    if (state.votedFor === to && state.votesDue.get(to) === term) continue;
     actions.push({ type: 'sendMessage', to, message: { type: 'preVoteReply', from, term, round } });
   }
   for (const [to, callTerm] of state.votesDue) {

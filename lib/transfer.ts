@@ -10,8 +10,10 @@ import type { Refusal } from './action.js';
 import type { Peer } from './calls.js';
 import { isJointConsensus } from './cluster-config.js';
 import { neverPriority } from './config.js';
+import { heartbeatsToWait } from './patience.js';
 import type { NodeId } from './position.js';
 import type { State } from './state.js';
+import { noteOffer, peersThatKeepUp } from './takeover.js';
 
 /** Starts a transfer, or returns the reason why not. If `wanted` is null, `bestTarget` chooses. */
 export function onTransferLeadership<C, S>(
@@ -39,8 +41,8 @@ function canTakeOver<C, S>({ log }: State<C, S>, { id, priority }: Peer): boolea
  * The best voter to take over. Prefers a ready one, then the highest priority, then the longest
  * log.
  */
-export function bestTarget<C, S>(state: State<C, S>): Peer | null {
-  const voters = state.peers.filter((peer) => canTakeOver(state, peer));
+export function bestTarget<C, S>(state: State<C, S>, peers = state.peers): Peer | null {
+  const voters = peers.filter((peer) => canTakeOver(state, peer));
   const compare = (a: Peer, b: Peer): number =>
     Number(isReady(state, b)) - Number(isReady(state, a)) ||
     b.priority - a.priority ||
@@ -48,21 +50,28 @@ export function bestTarget<C, S>(state: State<C, S>): Peer | null {
   return voters.sort(compare)[0] ?? null;
 }
 
-/** True if the peer has answered recently, and lacks at most `promotionLag` entries. */
+/**
+ * True if the peer has answered recently, lacks at most `promotionLag` entries, and has not just
+ * failed to take over.
+ */
 function isReady<C, S>({ log, limits, lastQuorumRound }: State<C, S>, peer: Peer): boolean {
+  if (peer.offerWait > 0) return false;
   return peer.ackRound >= lastQuorumRound && log.lastIndex - peer.match <= limits.promotionLag;
 }
 
 /**
- * Hands over to a voter of a higher priority. Tries each only once per term, because the leader
- * accepts no proposals meanwhile.
+ * Hands over to a voter of a higher priority. A distant one gets twice the time, because a takeover
+ * takes two round trips.
  */
 function preferBetter<C, S>(state: State<C, S>): void {
-  const target = bestTarget(state);
-  if (target === null || target.priority <= state.priority) return;
-  if (target.wasPreferred || !isReady(state, target)) return;
-  target.wasPreferred = true;
-  state.transfer = { proposal: null, target: target.id, heartbeats: 0, mustSendTimeoutNow: true };
+  const distant = peersThatKeepUp(state);
+  const best = bestTarget(state);
+  const isNear = best !== null && best.priority > state.priority && isReady(state, best);
+  const target = isNear ? best : bestTarget(state, distant);
+  if (target === null) return;
+  noteOffer(target);
+  const heartbeats = isNear ? 0 : -heartbeatsToWait(state);
+  state.transfer = { proposal: null, target: target.id, heartbeats, mustSendTimeoutNow: true };
 }
 
 /** True if the target has the whole log, and this node has applied it. */
@@ -85,7 +94,7 @@ export function continueTransfer<C, S>(state: State<C, S>): void {
   }
   transfer.mustSendTimeoutNow = true;
   transfer.heartbeats += 1;
-  if (transfer.heartbeats >= state.limits.maxHeartbeatsWithoutQuorum) endTransfer(state, null);
+  if (transfer.heartbeats >= heartbeatsToWait(state)) endTransfer(state, null);
 }
 
 /** Reports the outcome. Null: no other node is known to lead. */

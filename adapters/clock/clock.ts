@@ -116,6 +116,7 @@ class ElectionTimer {
   private timer: Subscription | null = null;
   /** When the timer fires or has fired. Infinity without one. */
   private firesAt = Infinity;
+  private deliveredAt = Infinity;
 
   constructor(
     private readonly settings: Settings,
@@ -174,11 +175,16 @@ class ElectionTimer {
 
   /** Changes the state before it emits: the node may set the next timeout synchronously. */
   private deliver(now: number): void {
+    const minimums = Math.floor((now - this.deliveredAt) / this.settings.minimumMs);
+    this.deliveredAt = now;
     if (this.stage === 'minimum') {
       this.stage = 'timeout';
       this.deadline = this.startedAt + this.settings.minimumMs + this.randomJitterMs();
       this.rearm(now);
-      this.subscriber.next({ type: 'minimumElapsed' });
+      const input = { type: 'minimumElapsed' } as const;
+      // See `ClockGap`.
+      if (minimums > 1) Object.defineProperty(input, 'minimums', { value: minimums });
+      this.subscriber.next(input);
     } else {
       this.stage = 'idle';
       this.deadline = Infinity;

@@ -2,7 +2,7 @@
 import type { Action, StorageAction } from '../../lib/action.js';
 import type { LogEntries } from '../../lib/entries.js';
 import { lastIndex } from '../../lib/entries.js';
-import type { Input } from '../../lib/input.js';
+import type { ClockGap, Input } from '../../lib/input.js';
 import type { AppendEntriesCall, AppendEntriesReply, Message } from '../../lib/message.js';
 import type { LogPosition } from '../../lib/position.js';
 import type { TextWriter } from './text-writer.js';
@@ -78,6 +78,8 @@ function withoutValues<C>(input: Input<C>, sizeOf: SizeOf<C>): Input {
       return { ...input, snapshot: { ...input.snapshot, data: null } };
     case 'snapshotTaken':
       return { ...input, data: null };
+    case 'minimumElapsed':
+      return Object.assign({ minimums: (input as ClockGap).minimums }, input);
     default:
       return input;
   }

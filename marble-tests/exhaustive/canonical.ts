@@ -22,6 +22,10 @@ const ignored = new Set([
   // The sizes of commands stay far below the limits in bytes.
   'bytes',
   'totalBytes',
+  // These act only after more timeouts than a scenario has.
+  'patience',
+  'overdueCall',
+  'checkpoint',
 ]);
 
 /** `startPreVote` resets these fields, and they are read only while `preVoting`. */
