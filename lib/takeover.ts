@@ -21,8 +21,9 @@ export function noteOffer(peer: Peer): void {
 
 /** The first vote request of a term shows the offer of another leader. */
 export function noteTakeover<C, S>(state: State<C, S>, call: RequestVoteCall): void {
+  if (!call.isTransfer || call.term <= state.currentTerm) return;
   const peer = state.peer(call.from);
-  if (call.isTransfer && peer && state.transfer?.target !== peer.id) noteOffer(peer);
+  if (peer !== undefined && state.transfer?.target !== peer.id) noteOffer(peer);
 }
 
 /** A leader that has committed an entry of its term has taken over. */

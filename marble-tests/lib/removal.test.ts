@@ -130,6 +130,18 @@ describe('a removed node', () => {
     ]);
   });
 
+  it('reports at its next timeout that it has no leader', () => {
+    const cluster = four();
+    cluster.run('a', removalOf('d'));
+    expect(cluster.run('d', minimumElapsed, timedOut)).toContainEqual({
+      type: 'roleChanged',
+      role: 'follower',
+      currentTerm: 1,
+      leaderId: null,
+    });
+    expect(cluster.node('c').leaderId).toBe('a');
+  });
+
   it('starts elections again after a newer configuration has added it (§6)', () => {
     const cluster = four();
     cluster.run('a', removalOf('d'));

@@ -204,7 +204,7 @@ describe('a priority', () => {
     );
   });
 
-  it('is tried once per term: a target that fails does not stop all writes again and again', () => {
+  it('is not tried again at once: a target that fails does not stop all writes again and again', () => {
     const node = leader();
     let calls = 0;
     for (let round = 2; round < 20; round += 1) {

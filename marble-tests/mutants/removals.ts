@@ -162,18 +162,18 @@ const changes: Record<string, Record<string, Change>> = {
     },
     'restart the election timer with each call of the current leader (Figure 2, §5.2)': {
       file: 'lib/election.ts',
-      before: '  state.leaderAlive = true;\n  state.timerDue = true;',
+      before: '  state.leaderAlive = true;\n  waitForLeader(state);',
       after: '  state.leaderAlive = true;',
     },
     'restart the election timer when they grant a vote, not when they refuse (Figure 2, §5.2)': {
       file: 'lib/election.ts',
-      before: '!upToDate) return;\n  state.timerDue = true;',
+      before: '!upToDate) return;\n  startWait(state);',
       after: '!upToDate) return;',
     },
     'become candidates when the election timeout elapses (Figure 2, §5.2)': {
       file: 'lib/election.ts',
-      before: 'if (!mayCampaign(state)) return;',
-      after: "if (state.role === 'follower' || !mayCampaign(state)) return;",
+      before: 'if (mayCampaign(state)) campaign',
+      after: "if (state.role !== 'follower' && mayCampaign(state)) campaign",
     },
     'increment currentTerm and vote for themselves (Figure 2, §5.2)': {
       file: 'lib/election.ts',
@@ -182,13 +182,13 @@ const changes: Record<string, Record<string, Change>> = {
     },
     'restart the election timer (Figure 2, §5.2)': {
       file: 'lib/election.ts',
-      before: '  state.timerDue = true;\n  state.campaignDue = true;',
+      before: '  startWait(state);\n  state.campaignDue = true;',
       after: '  state.campaignDue = true;',
     },
     'send RequestVote to all other servers (Figure 2, §5.2)': {
       file: 'lib/election.ts',
-      before: '  state.timerDue = true;\n  state.campaignDue = true;',
-      after: '  state.timerDue = true;',
+      before: '  startWait(state);\n  state.campaignDue = true;',
+      after: '  startWait(state);',
     },
     'become leaders with the votes of a majority (Figure 2, §5.2)': {
       file: 'lib/election.ts',
@@ -202,8 +202,8 @@ const changes: Record<string, Record<string, Change>> = {
     },
     'start a new election when the timeout elapses after a split vote (Figure 2, §5.2)': {
       file: 'lib/election.ts',
-      before: 'if (!mayCampaign(state)) return;',
-      after: "if (state.role === 'candidate' || !mayCampaign(state)) return;",
+      before: 'if (mayCampaign(state)) campaign',
+      after: "if (state.role !== 'candidate' && mayCampaign(state)) campaign",
     },
     'call every server as soon as they are elected (Figure 2, §5.2)': {
       file: 'lib/election.ts',

@@ -116,10 +116,12 @@ it('has the same turns in packed lines, with all fields of their inputs', async 
     JSON.parse(
       JSON.stringify(value, (key, each: unknown) => (/^(commands|data)$/.test(key) ? 0 : each)),
     );
+  const withHiddenFields = (input: object): object =>
+    Object.fromEntries(Reflect.ownKeys(input).map((key) => [key, Reflect.get(input, key)]));
   const turns = [...replay([text])].filter(({ recorded }) => recorded !== null);
   expect(text).toMatch(/^\{"packed":/m);
   expect(turns.filter(({ isDifferent }) => isDifferent)).toEqual([]);
   expect(withoutValues(turns.map(({ inputs }) => inputs))).toEqual(
-    withoutValues(added.mock.calls.map(([inputs]) => inputs)),
+    withoutValues(added.mock.calls.map(([inputs]) => inputs.map(withHiddenFields))),
   );
 });

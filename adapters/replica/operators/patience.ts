@@ -42,8 +42,12 @@ export class Patience {
     return (action$) =>
       defer(() => {
         const again$ = new Subject<ClockAction>();
+        // The timer of a core on slow links also starts again while the leader is silent.
+        const next = ({ patience }: ClockAction): void => {
+          if (patience === undefined) this.silentSince = null;
+        };
         return action$.pipe(
-          tap({ next: () => (this.silentSince = null), complete: () => again$.complete() }),
+          tap({ next, complete: () => again$.complete() }),
           (own$) => merge(again$, own$),
           clock,
           filter(() => {
@@ -58,7 +62,10 @@ export class Patience {
 
   /** A leader that asks for votes has restarted or stepped down. */
   onInput(input: Input): void {
-    if (input.type !== 'received' || input.message.type !== 'preVoteCall') return;
-    if (input.message.from === this.tracker.current.leaderId) this.silentSince = -Infinity;
+    if (input.type !== 'received') return;
+    const { type, from } = input.message;
+    if (from !== this.tracker.current.leaderId) return;
+    if (type === 'preVoteCall') this.silentSince = -Infinity;
+    else if (type === 'appendEntriesCall') this.silentSince = null;
   }
 }

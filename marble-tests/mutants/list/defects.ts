@@ -121,9 +121,8 @@ export const defects: readonly Mutant[] = [
     name: 'a node assumes that its leader is alive until its own election timeout',
     failure: 'S13',
     file: 'lib/election.ts',
-    before:
-      'export function onMinimumElapsed<C, S>(state: State<C, S>): void {\n  state.leaderAlive = false;',
-    after: 'export function onMinimumElapsed<C, S>(_state: State<C, S>): void {',
+    before: 'hasMinimumElapsed(state, minimums)) state.leaderAlive = false;',
+    after: 'hasMinimumElapsed(state, minimums)) return;',
     test: {
       file: 'paper/7-joint-consensus.test.ts',
       title: 'servers ignore vote requests for the minimum election timeout after a heartbeat (§6)',
