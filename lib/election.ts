@@ -315,6 +315,7 @@ export function onRequestVoteCall<C, S>(state: State<C, S>, call: RequestVoteCal
     return;
   }
   noteTakeover(state, call);
+  if (call.term > state.currentTerm && !call.isTransfer && state.leaderId !== null) giveUp(state);
   if (call.term > state.currentTerm) becomeFollower(state, call.term, null);
   // A delayed request of an older term must not replace the answer to the newer one.
   state.votesDue.set(call.from, Math.max(call.term, state.votesDue.get(call.from) ?? 0));

@@ -141,6 +141,19 @@ export class Log<C> {
     }
   }
 
+  /** The bytes of the commands in entries of a peer, or 0 if they can't be measured. */
+  bytesOf({ commands }: LogEntries<C>): number {
+    const sizeOf = this.sizeOf ?? estimateSize;
+    let bytes = 0;
+    try {
+      for (const each of commands ?? [])
+        if (each !== undefined && each !== null) bytes += sizeOf(each);
+    } catch {
+      return 0;
+    }
+    return bytes;
+  }
+
   /** Appends entries, without the first `skip`, which the log has already. */
   appendEntries(given: LogEntries<C>, skip: number): void {
     const entries = withEmptySlots(given);

@@ -16,13 +16,14 @@ import type { State } from './state.js';
 export interface Patience {
   /** The waits are this many times as long: 1, 2, 4 or 8. */
   factor: number;
-  /** The signs in a row. Each came within `signHeartbeats` of the one before. */
+  /** The signs in a row, and the calm heartbeats after which the node forgets them. */
   signs: number;
+  memory: number;
   /** The heartbeats since the node has last needed patience. */
   calm: number;
   /** The term and the pre-vote in which it has last given up. Null once that has led to a sign. */
   overdue: { readonly term: Term; readonly preVoteRound: number } | null;
-  /** How often the timer still starts again when its minimum has elapsed. */
+  /** How often the timer still starts again when its minimum has elapsed. Then -1. */
   restarts: number;
   /** The whole minimum timeouts since the wait has begun. */
   minimums: number;
@@ -39,6 +40,7 @@ export function newPatience(): Patience {
   return {
     factor: 1,
     signs: 0,
+    memory: 0,
     calm: 0,
     overdue: null,
     restarts: 0,
@@ -52,6 +54,7 @@ export function newPatience(): Patience {
 
 const maxFactor = 8;
 const signsToDouble = 3;
+const largeBytes = 16_384;
 
 // With the default clock, these are 400 ms, 200 ms, ten seconds and a minute.
 const minimumHeartbeats = 5;
@@ -62,16 +65,21 @@ const calmHeartbeats = 800;
 function pass(patience: Patience, heartbeats: number): void {
   if (patience.signs === 0) return;
   patience.calm += heartbeats;
-  if (patience.calm < (patience.factor > 1 ? calmHeartbeats : signHeartbeats)) return;
+  if (patience.calm < (patience.factor > 1 ? calmHeartbeats : patience.memory)) return;
   patience.calm = 0;
   if (patience.factor > 1) patience.factor /= 2;
   else patience.signs = 0;
 }
 
-/** Counts at most one sign each time the node gives up, so a burst of old messages is one. */
-export function noteSign({ patience }: { readonly patience: Patience }): void {
+/**
+ * Counts at most one sign each time the node gives up, so a burst of old messages is one. A sign
+ * lasts ten seconds. If many `bytes` of commands were late it lasts a minute, because a client may
+ * take that long to send them again.
+ */
+export function noteSign({ patience }: { readonly patience: Patience }, bytes = 0): void {
   if (patience.overdue === null) return;
   patience.overdue = null;
+  patience.memory = bytes >= largeBytes ? calmHeartbeats : signHeartbeats;
   patience.calm = 0;
   patience.signs = Math.min(patience.signs + 1, signsToDouble);
   if (patience.signs === signsToDouble) patience.factor = Math.min(2 * patience.factor, maxFactor);
@@ -82,7 +90,7 @@ function keepPatience(patience: Patience): void {
   if (patience.factor > 1) patience.calm = 0;
 }
 
-/** An election timeout has elapsed, or a leader steps down for lack of answers. */
+/** The election timeout has elapsed, a voter leaves a silent leader, or a leader steps down. */
 export function giveUp<C, S>(state: State<C, S>): void {
   const { patience, currentTerm: term, preVoteRound, leaderId, leaderRound } = state;
   patience.overdue = { term, preVoteRound };
@@ -92,10 +100,11 @@ export function giveUp<C, S>(state: State<C, S>): void {
 }
 
 /** A call is late if it is the very next one. After a gap in the rounds, calls were lost. */
-export function noteCall<C, S>(state: State<C, S>, { from, term, round }: AppendEntriesCall): void {
+export function noteCall<C, S>(state: State<C, S>, call: AppendEntriesCall<C>): void {
   if (state.patience.overdue === null) return;
-  const overdue = state.peer(from)?.overdueCall;
-  if (overdue?.term === term && overdue.round === round) noteSign(state);
+  const overdue = state.peer(call.from)?.overdueCall;
+  if (overdue?.term !== call.term || overdue.round !== call.round) return;
+  noteSign(state, state.log.bytesOf(call.entries));
 }
 
 export function noteWrite<C, S>(state: State<C, S>): void {
@@ -148,11 +157,12 @@ export function waitForLeader<C, S>(state: State<C, S>): void {
  */
 export function hasMinimumElapsed<C, S>(state: State<C, S>, minimums: number): boolean {
   const { patience } = state;
+  if (patience.restarts < 0) return true;
   pass(patience, minimums * minimumHeartbeats);
   if (state.persistedSequence < patience.timerSequence) patience.isWriteSlow = true;
   patience.minimums += 1;
-  if (patience.restarts === 0) return true;
   patience.restarts -= 1;
+  if (patience.restarts < 0) return true;
   state.timerDue = true;
   return patience.minimums >= patience.factor;
 }

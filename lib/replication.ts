@@ -189,7 +189,8 @@ function noteLateReply<C, S>(state: State<C, S>, peer: Peer, reply: AppendEntrie
   if (state.role === 'leader' || reply.term !== state.patience.overdue?.term) return;
   if (reply.round <= Math.max(peer.ackRound, state.lastQuorumRound)) return;
   peer.ackRound = reply.round;
-  if (quorumRound(state) > state.lastQuorumRound) noteSign(state);
+  if (quorumRound(state) <= state.lastQuorumRound) return;
+  noteSign(state, state.log.bytesBetween(state.commitIndex, state.log.lastIndex));
 }
 
 /** A follower can only acknowledge an entry that the leader has. */

@@ -8,6 +8,7 @@ import {
   at,
   call,
   campaign,
+  commandsAfter,
   handle,
   leading,
   minimumElapsed,
@@ -91,6 +92,12 @@ describe('a sign of slowness', () => {
     expect(node).toMatchObject({ patience: 2, leaderId: 'c' });
   });
 
+  it('is that call also on a voter that has left the leader before its own timeout', () => {
+    const node = afterPauses(2);
+    settle(node, minimumElapsed, received(voteCall('c', 2, at(1, 1))), heartbeat(4));
+    expect(node.patience).toBe(2);
+  });
+
   it('is a vote that comes after the timeout, but no refusal in time', () => {
     const [slow, split] = [started(one), started(one)];
     for (let count = 0; count < 3; count += 1) {
@@ -140,6 +147,19 @@ describe('a sign of slowness', () => {
       return node.patience;
     };
     expect([afterGap(20), afterGap(30)]).toEqual([2, 1]);
+  });
+
+  it('is remembered for a minute if the late call was large', () => {
+    const afterGaps = (minimums: number, bytes: number): number => {
+      const node = afterPauses(0);
+      const entries = commandsAfter(at(1, 1), ['x'.repeat(bytes)]);
+      for (const round of [2, 3, 4]) {
+        settle(node, Object.assign({ minimums }, minimumElapsed), timedOut);
+        settle(node, received(call('b', 1, { round, entries })));
+      }
+      return node.patience;
+    };
+    expect([afterGaps(150, 20_000), afterGaps(170, 20_000), afterGaps(150, 9)]).toEqual([2, 1, 1]);
   });
 });
 
