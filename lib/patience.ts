@@ -16,6 +16,7 @@ import type { State } from './state.js';
 export interface Patience {
   /** The waits are this many times as long: 1, 2, 4 or 8. */
   factor: number;
+  maxFactor: number;
   /** The signs in a row, and the calm heartbeats after which the node forgets them. */
   signs: number;
   memory: number;
@@ -39,6 +40,7 @@ export interface Patience {
 export function newPatience(): Patience {
   return {
     factor: 1,
+    maxFactor: 8,
     signs: 0,
     memory: 0,
     calm: 0,
@@ -52,7 +54,6 @@ export function newPatience(): Patience {
   };
 }
 
-const maxFactor = 8;
 const signsToDouble = 3;
 const largeBytes = 16_384;
 
@@ -82,7 +83,8 @@ export function noteSign({ patience }: { readonly patience: Patience }, bytes = 
   patience.memory = bytes >= largeBytes ? calmHeartbeats : signHeartbeats;
   patience.calm = 0;
   patience.signs = Math.min(patience.signs + 1, signsToDouble);
-  if (patience.signs === signsToDouble) patience.factor = Math.min(2 * patience.factor, maxFactor);
+  if (patience.signs === signsToDouble && patience.factor < patience.maxFactor)
+    patience.factor *= 2;
 }
 
 /** A wait that only a patient node sits out is no sign, but the node stays patient. */

@@ -1,0 +1,71 @@
+/** What a `Recorder` of 0.7 or later has written is replayed to its end, with the same actions. */
+import { delayWhen, filter, ignoreElements, pipe, timer, VirtualTimeScheduler } from 'rxjs';
+import { describe, expect, it, vi } from 'vitest';
+import { replay } from '../../adapters/trace/replay.js';
+import { current, releasesWithStateCodec, type Version } from './versions.js';
+
+interface Situation {
+  readonly oneWayMs: (now: number) => number;
+  readonly isLost?: (now: number, ends: readonly string[]) => boolean;
+}
+
+const situations: Record<string, Situation> = {
+  'a preferred node that is cut off twice': {
+    oneWayMs: () => 1,
+    isLost: (now, ends) => ends.includes('a') && now % 30_000 > 20_000,
+  },
+  'links that stand still for a second, every 20 seconds': {
+    oneWayMs: (now) => Math.max(1, 1000 - (now % 20_000)),
+  },
+  'a round trip of 2 s': { oneWayMs: (now) => (now < 3000 ? 1 : 1000) },
+};
+
+async function recordingsOf(version: Version, { oneWayMs, isLost }: Situation): Promise<string[]> {
+  const { loop, raft } = await version.import<typeof import('rxraft')>('rxraft');
+  const { clock } = await version.import<typeof import('rxraft/clock')>('rxraft/clock');
+  const { Recorder } = await version.import<typeof import('rxraft/trace')>('rxraft/trace');
+  const { memoryNetwork } =
+    await version.import<typeof import('rxraft/network/memory')>('rxraft/network/memory');
+  const { memoryStore } =
+    await version.import<typeof import('rxraft/storage/memory')>('rxraft/storage/memory');
+  const scheduler = new VirtualTimeScheduler(undefined, 90_000);
+  const now = (): number => scheduler.now();
+  let seed = 12345;
+  const random = (): number => (seed = (seed * 48271) % 2147483647) / 2147483647;
+  const network = memoryNetwork({
+    link: (...ends) =>
+      pipe(
+        filter(() => isLost?.(now(), ends) !== true),
+        delayWhen(() => timer(oneWayMs(now()), scheduler)),
+      ),
+  });
+  const initialVoters = ['a', 'b', 'c'];
+  const files = initialVoters.map((id) => {
+    const lines: string[] = [];
+    const { create } = new Recorder({ write: (line) => lines.push(line), now, stateEvery: 50_000 });
+    const { recovered, storage } = memoryStore(undefined, { writeMs: () => 2, scheduler });
+    const priority = isLost && id === 'a' ? 2 : 1;
+    loop(raft({ id, initialVoters, priority, ...recovered }, undefined, create), {
+      clock: clock({ scheduler, random }),
+      storage,
+      network: network.node(id),
+      stateMachine: ignoreElements(),
+    }).subscribe();
+    return lines;
+  });
+  scheduler.flush();
+  return files.map((lines) => lines.join('\n'));
+}
+
+describe.each([...releasesWithStateCodec, current])('a recording of $name', (version) => {
+  it.each(Object.entries(situations))('is replayed with %s', async (_, situation) => {
+    vi.spyOn(console, 'warn').mockImplementation(() => undefined);
+    const whole = await recordingsOf(version, situation);
+    const cut = whole.map((text) => text.slice(text.lastIndexOf('{"recording"')));
+    for (const texts of [whole, cut]) {
+      const turns = [...replay(texts)];
+      expect(turns.filter(({ isDifferent }) => isDifferent).map(({ at }) => at)).toEqual([]);
+      expect(turns.at(-1)?.at).toBeGreaterThan(85_000);
+    }
+  });
+});
