@@ -173,6 +173,8 @@ export function onTimedOut<C, S>(state: State<C, S>): void {
 }
 
 function campaign<C, S>(state: State<C, S>): void {
+  // The vote request of a takeover still waits for the disk. A pre-vote instead would be refused.
+  if (state.isTransfer && state.campaignDue && !state.preVoting) return;
   if (state.priority > 0 || state.timeoutsWithoutLeader > skippedTimeouts) startPreVote(state);
   else loseLeader(state);
 }

@@ -6,7 +6,9 @@ import {
   at,
   call,
   campaign,
+  handle,
   leading,
+  persisted,
   received,
   reply,
   restarted,
@@ -14,6 +16,7 @@ import {
   settle,
   started,
   timedOut,
+  timeoutNow,
   vote,
   voteCall,
 } from './alphabet.js';
@@ -103,4 +106,13 @@ describe('a preferred node that is always behind a nearer one', () => {
     expect(offersOf(leading(one, 'c'), 60, dead)).toEqual([]);
     expect(offersOf(leading(one, 'c'), 60, { b: { lag: 3 }, c: {} })).toEqual([]);
   });
+});
+
+it('a target with a slow disk still asks for votes, and for pre-votes a timeout later', () => {
+  const node = started(one);
+  handle(node, received(call('b', 1, { prev: at(1, 1) })), received(timeoutNow('b', 1)));
+  handle(node, timedOut);
+  const toC = (actions: Parameters<typeof sent>[0]) => sent(actions).find(([to]) => to === 'c');
+  expect(toC(handle(node, persisted(1)))?.[1]).toEqual(voteCall('a', 2, at(1, 1), true));
+  expect(toC(handle(node, timedOut))?.[1].type).toBe('preVoteCall');
 });

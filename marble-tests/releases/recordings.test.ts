@@ -57,7 +57,7 @@ async function recordingsOf(version: Version, { oneWayMs, isLost }: Situation): 
   return files.map((lines) => lines.join('\n'));
 }
 
-describe.each([...releasesWithStateCodec, current])('a recording of $name', (version) => {
+describe.each([...releasesWithStateCodec, current])('a recording of $number', (version) => {
   it.each(Object.entries(situations))('is replayed with %s', async (_, situation) => {
     vi.spyOn(console, 'warn').mockImplementation(() => undefined);
     const whole = await recordingsOf(version, situation);
