@@ -11,12 +11,20 @@ import type * as search from './search.js';
 
 export type Build = typeof diagram & typeof report & typeof scenarios & typeof search;
 
-export async function buildWith(bug?: Parameters<typeof planted>[0]): Promise<Build> {
-  const files = ['diagram', 'report', 'scenarios', 'search'];
+export function buildWith(bug?: Parameters<typeof planted>[0]): Promise<Build> {
+  return loadCopy('exhaustive', ['diagram', 'report', 'scenarios', 'search'], bug);
+}
+
+/** Bundles these files of a folder of `marble-tests`, and returns their exports. */
+export async function loadCopy<Exports>(
+  folder: string,
+  files: readonly string[],
+  bug?: Parameters<typeof planted>[0],
+): Promise<Exports> {
   const { outputFiles } = await build({
     stdin: {
       contents: files.map((file) => `export * from './${file}.js';`).join('\n'),
-      resolveDir: join(root, 'marble-tests', 'exhaustive'),
+      resolveDir: join(root, 'marble-tests', folder),
     },
     bundle: true,
     packages: 'external',
@@ -35,5 +43,5 @@ export async function buildWith(bug?: Parameters<typeof planted>[0]): Promise<Bu
   const module = { exports: {} };
   const load = compileFunction(outputFiles[0]?.text ?? '', ['module', 'require']);
   load.call(null, module, createRequire(import.meta.url));
-  return module.exports as Build;
+  return module.exports as Exports;
 }

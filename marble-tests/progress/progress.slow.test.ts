@@ -1,0 +1,97 @@
+/** Clusters commit under faults that last. `check.ts` has the rules. */
+import { describe, expect, it } from 'vitest';
+import { seed, sized } from '../search.js';
+import { checkAll, checkWith } from './build.js';
+import type { Scenario } from './check.js';
+import type { SpeedName } from './scenarios.js';
+import { amongThree, crossings, patternsOf, samplesOf, slowClusters, speeds } from './scenarios.js';
+
+const check = await checkWith();
+
+describe('broken links', () => {
+  it('stop three nodes only if no two have links in both directions', () => {
+    const scenarios = amongThree(seed);
+    const { outcomes, failures } = checkAll(check, scenarios);
+    expect(failures).toEqual([]);
+    expect(new Set(outcomes.map(({ firstLeader }) => firstLeader))).toEqual(new Set('a'));
+    const hasPair = ({ broken = '' }: Scenario): boolean =>
+      [/ab|ba/, /ac|ca/, /bc|cb/].some((pair) => !pair.test(broken));
+    expect(outcomes.map(({ mustProgress }) => mustProgress)).toEqual(scenarios.map(hasPair));
+  });
+
+  it.each(crossings)('let a cluster commit: samples with %s', (crossing) => {
+    const count = sized({ gate: 60, campaign: 600 });
+    const { outcomes, failures } = checkAll(check, samplesOf(crossing, seed, count));
+    expect(failures).toEqual([]);
+    expect(outcomes.filter(({ mustProgress }) => mustProgress).length).toBeGreaterThan(count / 2);
+    const joint = outcomes.filter(({ jointNodes }) => jointNodes !== '');
+    expect(joint).toHaveLength(crossing === 'a joint configuration' ? count : 0);
+  });
+
+  // The numbers of directed graphs, and of those with one marked node.
+  it.each([
+    { ids: 'abc', alike: '', count: 64 },
+    { ids: 'abcde', alike: 'abcde', count: 9608 },
+    { ids: 'abcde', alike: 'bcde', count: 45_960 },
+  ])('have $count patterns among $ids, if $alike are alike', ({ ids, alike, count }) => {
+    expect(patternsOf(ids, alike)).toHaveLength(count);
+  });
+});
+
+describe('Raft itself has no leader', () => {
+  /** Only b has links in both directions to a majority. */
+  const star = 'ab ac ad ae ba ca da ea cd ce dc de ec ed';
+
+  it.each<[string, Partial<Scenario>, Partial<Scenario>]>([
+    [
+      'if no node has links in both directions to a majority',
+      { broken: `${star} bc db` },
+      { broken: `${star} bc` },
+    ],
+    [
+      'if each node with such links needs the vote of a node with a newer log',
+      { broken: star.replace('ac ad ', '') },
+      { broken: star.replace('ac ad ', ''), isIdle: true },
+    ],
+    [
+      "if each node with such links has the priority 'never'",
+      { broken: star, priorities: { b: 'never' } },
+      { broken: star, priorities: { b: 0 } },
+    ],
+    [
+      'if the node with such links has missed its promotion',
+      {
+        voters: 'acde',
+        nonVoters: 'b',
+        broken: star,
+        change: { promoted: 'b', removed: '', aheadMs: 300, missedBy: 'b' },
+      },
+      {
+        voters: 'acde',
+        nonVoters: 'b',
+        broken: star,
+        change: { promoted: 'b', removed: '', aheadMs: 300 },
+      },
+    ],
+  ])('%s', (_, stuck, control) => {
+    const { outcomes, failures } = checkAll(
+      check,
+      [stuck, control].map((fault) => ({ seed, voters: 'abcde', ...fault })),
+    );
+    expect(failures).toEqual([]);
+    expect(outcomes).toMatchObject([
+      { mustProgress: false, committedShare: 0 },
+      { mustProgress: true, committedShare: 1 },
+    ]);
+  });
+});
+
+describe('slow clusters commit', () => {
+  it.each(Object.keys(speeds) as SpeedName[])('with %s', (name) => {
+    const runs = Array.from({ length: sized({ gate: 2, campaign: 20 }) }, (_, at) => seed + at);
+    const scenarios = runs.flatMap((runSeed) => slowClusters(name, runSeed));
+    const { outcomes, failures } = checkAll(check, scenarios);
+    expect(failures).toEqual([]);
+    expect(outcomes.filter(({ mustProgress }) => !mustProgress)).toEqual([]);
+  });
+});
