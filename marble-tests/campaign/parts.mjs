@@ -26,10 +26,13 @@ const restOf = (node, suite) =>
 /** The tests in this folder need Go, so only their own part runs them. */
 const porcupine = 'marble-tests/linearizability/porcupine';
 
+/** This test takes 20 minutes, so only its own part runs it, in shares. */
+const fiveNodes = 'marble-tests/progress/five-nodes.campaign.test.ts';
+
+const excluded = `--exclude '${porcupine}/**' --exclude ${fiveNodes}`;
+
 const unitTests = (node) =>
-  shares(8).map(
-    (share) => `${fresh} ${vitest(node, `--shard ${share} --exclude '${porcupine}/**'`)}`,
-  );
+  shares(8).map((share) => `${fresh} ${vitest(node, `--shard ${share} ${excluded}`)}`);
 
 const lacksGo = () => (spawnSync('go', ['version']).status === 0 ? undefined : 'Go');
 
@@ -56,6 +59,13 @@ export const parts = {
     jobs: shares(8).map(
       (share) => `RXRAFT_SHARE=${share} ${vitest(24, '--mode exhaustive scenarios.test')}`,
     ),
+  },
+  progress: {
+    about: 'clusters commit under lasting faults, such as each pattern of links among five nodes',
+    jobs: [
+      `${fresh} ${vitest(24, 'progress/progress.slow')}`,
+      ...shares(12).map((share) => `${fresh} RXRAFT_SHARE=${share} ${vitest(24, fiveNodes)}`),
+    ],
   },
   chaos: {
     about: 'real processes under random faults',

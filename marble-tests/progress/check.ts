@@ -30,8 +30,10 @@ export interface Scenario {
   readonly killsLeader?: boolean;
   /** No command comes in the first seconds of the fault, so the logs stay equal. */
   readonly isIdle?: boolean;
-  /** Clients also read, and every five seconds they write a value of this size. */
+  /** Clients also read, and now and then they write a value of this size. */
   readonly largeBytes?: number;
+  /** Default 5,000. */
+  readonly largeEveryMs?: number;
 }
 
 export interface Change {
@@ -202,7 +204,7 @@ class Run {
   /** Clients reach every node, and never retry. The number of a request is its time. */
   private runClients(untilMs: number): void {
     const { cluster, requests } = this;
-    const { isIdle, largeBytes } = this.scenario;
+    const { isIdle, largeBytes, largeEveryMs = 5000 } = this.scenario;
     const send = (kind: keyof typeof requests, number: number): void => {
       if (cluster.time.now() >= secondMinuteMs) requests[kind].add(number);
       if (kind === 'reads') cluster.request({ type: 'readRequested', reads: number });
@@ -211,7 +213,7 @@ class Run {
     for (let now = cluster.time.now(); now < untilMs; now += commandEveryMs) {
       if (!isIdle || now >= faultMs + idleMs) send('commands', now);
       if (largeBytes !== undefined) send('reads', now);
-      if (largeBytes !== undefined && now % 5000 === 0) send('large values', -now);
+      if (largeBytes !== undefined && now % largeEveryMs === 0) send('large values', -now);
       this.watchLeaders(now);
       cluster.runUntil(now + commandEveryMs);
     }

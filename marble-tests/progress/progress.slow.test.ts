@@ -4,7 +4,15 @@ import { seed, sized } from '../search.js';
 import { checkAll, checkWith } from './build.js';
 import type { Scenario } from './check.js';
 import type { SpeedName } from './scenarios.js';
-import { amongThree, crossings, patternsOf, samplesOf, slowClusters, speeds } from './scenarios.js';
+import {
+  amongThree,
+  crossings,
+  gateSamples,
+  patternsOf,
+  samplesOf,
+  slowClusters,
+  speeds,
+} from './scenarios.js';
 
 const check = await checkWith();
 
@@ -20,7 +28,7 @@ describe('broken links', () => {
   });
 
   it.each(crossings)('let a cluster commit: samples with %s', (crossing) => {
-    const count = sized({ gate: 60, campaign: 600 });
+    const count = sized({ gate: gateSamples, campaign: 600 });
     const { outcomes, failures } = checkAll(check, samplesOf(crossing, seed, count));
     expect(failures).toEqual([]);
     expect(outcomes.filter(({ mustProgress }) => mustProgress).length).toBeGreaterThan(count / 2);

@@ -105,6 +105,9 @@ export type Crossing = keyof typeof members;
 
 export const crossings = Object.keys(members) as Crossing[];
 
+/** The samples of each crossing in the gate. */
+export const gateSamples = 80;
+
 /** Random patterns. A third of those with non-voters also has priorities. */
 export function samplesOf(crossing: Crossing, seed: number, count: number): Scenario[] {
   return Array.from({ length: count }, (_, at) => {
@@ -134,6 +137,15 @@ export const speeds = {
   'writes of 2 s': { speed: { writeMs: 2000 } },
   'a round trip and writes of 600 ms': { speed: { roundTripMs: 600, writeMs: 600 } },
   '1 MB at 10 Mbit/s': { speed: { megabitsPerSecond: 10 }, largeBytes: 1_000_000 },
+  '1 MB at 10 Mbit/s, only every 15 s': {
+    speed: { megabitsPerSecond: 10 },
+    largeBytes: 1_000_000,
+    largeEveryMs: 15_000,
+  },
+  '2.5 MB at 10 Mbit/s, with a round trip of 40 ms': {
+    speed: { megabitsPerSecond: 10, roundTripMs: 40 },
+    largeBytes: 2_500_000,
+  },
   '400 kB at 2 Mbit/s': { speed: { megabitsPerSecond: 2 }, largeBytes: 400_000 },
   '1 MB at 10 Mbit/s, with a round trip of 200 ms and writes of 100 ms': {
     speed: { megabitsPerSecond: 10, roundTripMs: 200, writeMs: 100 },
