@@ -54,10 +54,10 @@ export const bugs: readonly Bug[] = [
     rule: 'step down',
   },
   {
-    name: 'a follower votes although its leader is alive',
+    name: 'a node starts an election without a pre-vote',
     file: 'lib/election.ts',
-    before: "return state.leaderAlive || state.role === 'leader';",
-    after: "return state.role === 'leader';",
+    before: '> skippedTimeouts) startPreVote(state);',
+    after: '> skippedTimeouts) becomeCandidate(state);',
     scenarios: amongThree(seed),
     rule: 'elections',
   },
@@ -100,6 +100,14 @@ export const bugs: readonly Bug[] = [
     after: 'return isLong;',
     scenarios: slowClusters('writes of 900 ms', seed),
     rule: 'progress',
+  },
+  {
+    name: 'a patient leader stays as long as its disk answers',
+    file: 'lib/patience.ts',
+    before: 'Math.max(patience.quorumSilence, patience.diskSilence)',
+    after: 'patience.diskSilence',
+    scenarios: samplesOf('slow links or disks', seed, gateSamples),
+    rule: 'step down',
   },
   {
     name: 'a late call of the leader is no sign of slowness',

@@ -25,6 +25,8 @@ export interface Scenario {
   readonly change?: Change;
   /** The links that break: with `'ab ca'`, a can't send to b, and c can't send to a. */
   readonly broken?: string;
+  /** They break this long after the fault has begun. Default 0. */
+  readonly breaksAfterMs?: number;
   /** The speed of all links and disks during the fault. */
   readonly speed?: Partial<Speed>;
   readonly killsLeader?: boolean;
@@ -50,9 +52,9 @@ export interface Outcome {
   readonly violations: readonly string[];
   /** False: Raft itself can't go on, so only the rule to step down applies. */
   readonly mustProgress: boolean;
-  /** The leader, and the nodes with a joint configuration, when the fault began. */
+  /** The leader, and the latest configuration of each node, when the fault began. */
   readonly firstLeader: string | undefined;
-  readonly jointNodes: string;
+  readonly firstConfigs: readonly ClusterConfig[];
   /** The time from the fault until a command has committed that was proposed during it. */
   readonly firstCommitMs: number;
   /** In the second minute. */
@@ -149,7 +151,7 @@ class Run {
       cluster.nodes.some((node) => canLead(cluster, scenario, node));
     this.prepare();
     const firstLeader = cluster.leader?.id;
-    const joint = cluster.nodes.filter(({ log }) => log.latestConfig.newVoters.length > 0);
+    const firstConfigs = cluster.nodes.map(({ log }) => log.latestConfig);
     this.beginFault();
     this.runClients(secondMinuteMs);
     const couldLead = someoneCanLead();
@@ -162,7 +164,7 @@ class Run {
       violations: [...(mustProgress ? this.stalls(elections) : []), ...this.lateStepDowns()],
       mustProgress,
       firstLeader,
-      jointNodes: joint.map(({ id }) => id).join(''),
+      firstConfigs,
       firstCommitMs: this.firstCommitMs,
       committedShare: this.requests.commands.share,
       elections,
@@ -193,10 +195,11 @@ class Run {
 
   private beginFault(): void {
     const { cluster } = this;
-    const { broken = '', speed, killsLeader } = this.scenario;
+    const { broken = '', breaksAfterMs = 0, speed, killsLeader } = this.scenario;
     const lost: Record<string, string> = {};
     for (const [from = '', to = ''] of broken.split(' ')) lost[from] = (lost[from] ?? '') + to;
-    cluster.works = (from, to) => lost[from]?.includes(to) !== true;
+    const breaksAtMs = faultMs + breaksAfterMs;
+    cluster.works = (from, to) => !lost[from]?.includes(to) || cluster.time.now() < breaksAtMs;
     cluster.speed = { ...fast, ...speed };
     if (killsLeader) cluster.kill(cluster.leader?.id ?? '');
   }

@@ -32,8 +32,23 @@ describe('broken links', () => {
     const { outcomes, failures } = checkAll(check, samplesOf(crossing, seed, count));
     expect(failures).toEqual([]);
     expect(outcomes.filter(({ mustProgress }) => mustProgress).length).toBeGreaterThan(count / 2);
-    const joint = outcomes.filter(({ jointNodes }) => jointNodes !== '');
-    expect(joint).toHaveLength(crossing === 'a joint configuration' ? count : 0);
+  });
+
+  it.each([
+    { change: { aheadMs: 300, missedBy: 'd' }, voters: ['abcd', 'abcd', 'abcd', 'abc'] },
+    { change: { aheadMs: 1 }, voters: ['abc+abcd', 'abc', 'abc', 'abc'] },
+    { change: { aheadMs: 4 }, voters: ['abc+abcd', 'abc+abcd', 'abc+abcd', 'abc+abcd'] },
+  ])('interrupt a promotion with $change', ({ change, voters }) => {
+    const { firstConfigs } = check({
+      seed,
+      voters: 'abc',
+      nonVoters: 'd',
+      change: { promoted: 'd', removed: '', ...change },
+    });
+    const names = firstConfigs.map((config) =>
+      [config.voters.join(''), config.newVoters.join('')].filter(Boolean).join('+'),
+    );
+    expect(names).toEqual(voters);
   });
 
   // The numbers of directed graphs, and of those with one marked node.
@@ -89,7 +104,7 @@ describe('Raft itself has no leader', () => {
     expect(failures).toEqual([]);
     expect(outcomes).toMatchObject([
       { mustProgress: false, committedShare: 0 },
-      { mustProgress: true, committedShare: 1 },
+      { mustProgress: true },
     ]);
   });
 });

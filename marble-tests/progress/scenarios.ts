@@ -2,6 +2,7 @@
 import { Random } from '../../adapters/testing/simulation/faults.js';
 import type { Priority } from '../../lib/index.js';
 import type { Scenario } from './check.js';
+import type { Speed } from './cluster.js';
 
 const linksOf = (ids: string): string[] =>
   [...ids].flatMap((from) => [...ids].filter((to) => to !== from).map((to) => from + to));
@@ -69,18 +70,18 @@ function randomPriorities(random: Random, ids: string, able: string): Record<str
   return Object.fromEntries([...ids].map((id) => [id, priorityOf(id)]));
 }
 
-type Members = Pick<Scenario, 'voters' | 'nonVoters' | 'change'>;
+type Setup = Omit<Scenario, 'seed'>;
 
-const members = {
-  'five voters': (): Members => ({ voters: 'abcde' }),
-  priorities: (random: Random): Members => ({ voters: random.oneOf('abc', 'abcde', 'abcde') }),
-  'non-voters': (random: Random): Members =>
+const setups = {
+  'five voters': (): Setup => ({ voters: 'abcde' }),
+  priorities: (random: Random): Setup => ({ voters: random.oneOf('abc', 'abcde', 'abcde') }),
+  'non-voters': (random: Random): Setup =>
     random.oneOf(
       { voters: 'abc', nonVoters: 'd' },
       { voters: 'abc', nonVoters: 'de' },
       { voters: 'abcd', nonVoters: 'e' },
     ),
-  'a missed promotion': (random: Random): Members => ({
+  'a missed promotion': (random: Random): Setup => ({
     voters: 'abc',
     nonVoters: 'de',
     change: {
@@ -90,7 +91,7 @@ const members = {
       missedBy: random.oneOf('d', 'd', 'c'),
     },
   }),
-  'a joint configuration': (random: Random): Members => ({
+  'a joint configuration': (random: Random): Setup => ({
     voters: 'abc',
     nonVoters: 'de',
     change: {
@@ -99,11 +100,17 @@ const members = {
       aheadMs: random.between(1, 4),
     },
   }),
+  // The links break when the nodes have become patient.
+  'slow links or disks': (random: Random): Setup => ({
+    voters: random.oneOf('abc', 'abcde'),
+    speed: random.oneOf<Partial<Speed>>({ roundTripMs: 900 }, { writeMs: 900 }),
+    breaksAfterMs: 25_000,
+  }),
 };
 
-export type Crossing = keyof typeof members;
+export type Crossing = keyof typeof setups;
 
-export const crossings = Object.keys(members) as Crossing[];
+export const crossings = Object.keys(setups) as Crossing[];
 
 /** The samples of each crossing in the gate. */
 export const gateSamples = 80;
@@ -112,7 +119,7 @@ export const gateSamples = 80;
 export function samplesOf(crossing: Crossing, seed: number, count: number): Scenario[] {
   return Array.from({ length: count }, (_, at) => {
     const random = Random.of(seed, crossings.indexOf(crossing), at);
-    const chosen = members[crossing](random);
+    const chosen = setups[crossing](random);
     const ids = chosen.voters + (chosen.nonVoters ?? '');
     const isRanked = crossing === 'priorities' || (ids !== chosen.voters && random.chance(1 / 3));
     return {
