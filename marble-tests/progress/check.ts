@@ -68,8 +68,11 @@ const endMs = faultMs + 120_000;
 const idleMs = 5000;
 const commandEveryMs = 500;
 
-/** A new term counts as an election. A failed takeover costs two or three. */
-const maxElections = 6;
+/**
+ * A new term counts as an election. With priorities, each of four other voters may fail to take
+ * over once a minute, which costs two terms, or three with a split vote.
+ */
+const maxElections = ({ priorities }: Scenario): number => (priorities === undefined ? 2 : 12);
 
 /** Ten heartbeats of 75 ms, and the one that was answered last. */
 const stepDownMs = 11 * 75;
@@ -253,7 +256,8 @@ class Run {
     const stalls = Object.entries(this.requests)
       .filter(([, { share }]) => share < 0.9)
       .map(([kind, { share }]) => `progress: ${Math.floor(100 * share)} % of the ${kind} succeed`);
-    return elections > maxElections ? [...stalls, `elections: ${elections} in a minute`] : stalls;
+    if (elections > maxElections(this.scenario)) stalls.push(`elections: ${elections} in a minute`);
+    return stalls;
   }
 
   /** In a slow cluster, a leader may wait up to eight times as long. */

@@ -34,6 +34,12 @@ describe('broken links', () => {
     expect(outcomes.filter(({ mustProgress }) => mustProgress).length).toBeGreaterThan(count / 2);
   });
 
+  it("let a cluster commit although four preferred nodes can't win", () => {
+    const broken = 'ac ad ae ca da ea cd ce dc de ec ed';
+    const outcome = check({ seed, voters: 'abcde', priorities: { b: 0 }, broken, isIdle: true });
+    expect(outcome).toMatchObject({ mustProgress: true, violations: [] });
+  });
+
   it.each([
     { change: { aheadMs: 300, missedBy: 'd' }, voters: ['abcd', 'abcd', 'abcd', 'abc'] },
     { change: { aheadMs: 1 }, voters: ['abc+abcd', 'abc', 'abc', 'abc'] },
