@@ -178,12 +178,14 @@ class Run {
     const { cluster } = this;
     const { nonVoters, change } = this.scenario;
     cluster.runUntil(faultMs - 2000);
-    if (nonVoters) this.changeConfig((config) => ({ ...config, nonVoters: [...nonVoters] }));
+    if (nonVoters) this.changeConfig((config) => ({ ...config, nonVoters: Array.from(nonVoters) }));
     if (change !== undefined) {
       const { promoted, removed, aheadMs, missedBy } = change;
       cluster.runUntil(faultMs - aheadMs);
       cluster.works = (from, to) => from !== missedBy && to !== missedBy;
-      this.changeConfig((config) => toJointConsensus(config, [...promoted], [...removed]));
+      this.changeConfig((config) =>
+        toJointConsensus(config, Array.from(promoted), Array.from(removed)),
+      );
     }
     cluster.runUntil(faultMs);
   }

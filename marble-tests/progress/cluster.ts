@@ -101,24 +101,25 @@ export class Cluster {
   /** Starts a node, with its disk if it has run before. */
   start(id: string): void {
     const { product, options, time: scheduler } = this;
-    const { seed, ids, voters = ids, priorities, jitter = (_, drawn) => drawn } = options;
+    const { seed, ids, voters = ids, priorities, jitter } = options;
     const disk = this.disks.get(id) ?? new product.MemoryDisk();
     this.disks.set(id, disk);
     const store = product.memoryStore(disk, { writeMs: () => this.speed.writeMs, scheduler });
     const config: core.RaftConfig<Command> = {
       id,
       ...store.recovered,
-      ...(voters.includes(id) ? { initialVoters: [...voters] } : {}),
+      ...(voters.includes(id) ? { initialVoters: Array.from(voters) } : {}),
       priority: priorities?.[id] ?? 1,
       sizeOf: (command) => this.sizeOf(command),
     };
     const node = new product.Node(config);
     const random = Random.of(seed, id.charCodeAt(0), node.generation);
+    const draw = (): number => (jitter ? jitter(id, random.next()) : random.next());
     const request$ = new Subject<core.StateMachineInput<Command>>();
     const action$ = product.loop(
       product.raft(config, undefined, () => node),
       {
-        clock: product.clock({ scheduler, random: () => jitter(id, random.next()) }),
+        clock: product.clock({ scheduler, random: draw }),
         storage: store.storage,
         network: this.network(id),
         stateMachine: () => request$,

@@ -5,11 +5,15 @@ import type { Scenario } from './check.js';
 import type { Speed } from './cluster.js';
 
 const linksOf = (ids: string): string[] =>
-  [...ids].flatMap((from) => [...ids].filter((to) => to !== from).map((to) => from + to));
+  Array.from(ids).flatMap((from) =>
+    Array.from(ids)
+      .filter((to) => to !== from)
+      .map((to) => from + to),
+  );
 
 function ordersOf(ids: string): string[] {
   if (ids === '') return [''];
-  return [...ids].flatMap((id) => ordersOf(ids.replace(id, '')).map((rest) => id + rest));
+  return Array.from(ids).flatMap((id) => ordersOf(ids.replace(id, '')).map((rest) => id + rest));
 }
 
 /**
@@ -53,13 +57,13 @@ export function amongFive(seed: number): Scenario[] {
 /** Breaks single links, pairs of links, or most links of one node. */
 function randomPattern(random: Random, ids: string): string {
   const share = random.oneOf(0.1, 0.25, 0.4);
-  const victim = random.oneOf('', 'a', random.pick([...ids]));
+  const victim = random.oneOf('', 'a', random.pick(Array.from(ids)));
   const links = linksOf(ids);
   const broken = links.filter((link) =>
     random.chance(victim && link.includes(victim) ? 0.6 : victim ? share / 2 : share),
   );
   if (random.chance(0.5)) return broken.join(' ');
-  const isBroken = (link: string): boolean => broken.includes([...link].sort().join(''));
+  const isBroken = (link: string): boolean => broken.includes(Array.from(link).sort().join(''));
   return links.filter(isBroken).join(' ');
 }
 
@@ -67,7 +71,7 @@ function randomPattern(random: Random, ids: string): string {
 function randomPriorities(random: Random, ids: string, able: string): Record<string, Priority> {
   const priorityOf = (id: string): Priority =>
     random.oneOf<Priority>(1, 1, 2, 3, 0, able.includes(id) ? 4 : 'never');
-  return Object.fromEntries([...ids].map((id) => [id, priorityOf(id)]));
+  return Object.fromEntries(Array.from(ids).map((id) => [id, priorityOf(id)]));
 }
 
 type Setup = Omit<Scenario, 'seed'>;
