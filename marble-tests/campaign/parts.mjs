@@ -26,7 +26,7 @@ const restOf = (node, suite) =>
 /** The tests in this folder need Go, so only their own part runs them. */
 const porcupine = 'marble-tests/linearizability/porcupine';
 
-/** This test takes 20 minutes, so only its own part runs it, in shares. */
+/** This test takes 15 minutes, so only its own part runs it, in shares. */
 const fiveNodes = 'marble-tests/progress/five-nodes.campaign.test.ts';
 
 const excluded = `--exclude '${porcupine}/**' --exclude ${fiveNodes}`;

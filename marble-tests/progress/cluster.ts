@@ -1,4 +1,4 @@
-/** Real loops with the default options, in virtual time, on links and disks that a test controls. */
+/** Real loops with the default options in virtual time. A test controls their links and disks. */
 import type { OperatorFunction, Subscriber, Subscription } from 'rxjs';
 import { Observable, Subject } from 'rxjs';
 import type { clock } from '../../adapters/clock/clock.js';
