@@ -62,6 +62,7 @@ export interface NodeFlags extends TraceFlags, ArchiveFlags {
   readonly snapshotInterval?: number;
   readonly snapshotRate?: number;
   readonly priority?: Priority;
+  readonly electionTimeoutMs?: number;
   readonly maxState?: number;
   readonly onDisk?: true;
   readonly insecure?: true;
@@ -78,7 +79,7 @@ export function nodeOptions(given: NodeFlags, host = hostname()): KeyValueNodeOp
   const flags = discovered(given, host);
   const { id, listen, maxState, priority, snapshotEvery, snapshotInterval, snapshotRate } = flags;
   refuse('--id', validateNodeId(id));
-  const { audit, certs, tokens } = flags;
+  const { audit, certs, electionTimeoutMs, tokens } = flags;
   if (flags.insecure !== true && certs === undefined && !isLoopback(parseAddress(listen))) {
     throw new UsageError(
       `--listen: other machines can reach ${listen}, so the node needs --certs: see rxraft ` +
@@ -109,6 +110,7 @@ export function nodeOptions(given: NodeFlags, host = hostname()): KeyValueNodeOp
     ...(snapshotInterval === undefined ? {} : { snapshotIntervalMs: snapshotInterval * 1000 }),
     ...(snapshotRate === undefined ? {} : { maxSnapshotBytesPerSecond: snapshotRate * 2 ** 20 }),
     ...(priority === undefined ? {} : { priority }),
+    ...(electionTimeoutMs === undefined ? {} : { electionTimeoutMs }),
     ...(maxState === undefined ? {} : { maxStateBytes: maxState * 1e6 }),
     ...(flags.onDisk && { onDisk: true }),
     ...(certs === undefined ? {} : { certs: resolve(certs) }),
@@ -249,6 +251,12 @@ export function megabytes(text: string): number {
   const size = Math.round(Number(number) * 1000 ** 'MGT'.indexOf(unit.toUpperCase()));
   if (size >= 1 && Number.isSafeInteger(size)) return size;
   throw new InvalidArgumentError('It must be a whole number of at least 1, or a size like 50GB.');
+}
+
+/** Parses `--election-timeout-ms`. With its jitter, the timeout must fit into a timer. */
+export function electionTimeout(text: string): number {
+  if (/^0*[1-9]\d*$/.test(text) && Number(text) < 2 ** 30) return Number(text);
+  throw new InvalidArgumentError('It must be milliseconds above 0 and below 2^30, such as 2000.');
 }
 
 /** Parses a number of days, which may have a fraction. */

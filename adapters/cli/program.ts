@@ -34,6 +34,7 @@ import {
   archiveOf,
   clusterName,
   days,
+  electionTimeout,
   megabytes,
   nodeOptions,
   originsOf,
@@ -53,6 +54,7 @@ interface StartFlags extends NodeFlags {
 interface NodeFlags extends ArchiveFlags {
   readonly cluster?: string;
   readonly snapshotEvery?: number;
+  readonly electionTimeoutMs?: number;
   readonly maxState?: number;
   readonly onDisk?: true;
   readonly allowOrigin?: string;
@@ -76,6 +78,11 @@ function addServerOptions(command: Command): void {
       '--snapshot-every <entries>',
       'log entries after which a snapshot is due (10,000)',
       positiveInteger,
+    )
+    .option(
+      '--election-timeout-ms <ms>',
+      'wait this long for a leader; raise it for slow networks and disks (400)',
+      electionTimeout,
     )
     .option('--on-disk', 'keep the keys on disk instead of in memory (needs Node 22.13)')
     .option(
@@ -113,12 +120,13 @@ function addServerCommands(program: Command): void {
       const signal$ = merge(...signals.map((name) => fromEvent(process, name)));
       signal$.subscribe(() => undefined);
       signal$.pipe(take(1)).subscribe(stop$);
-      const { cluster = clusterName(members), snapshotEvery, maxState } = flags;
+      const { cluster = clusterName(members), snapshotEvery, maxState, electionTimeoutMs } = flags;
       const origins = originsOf(flags.allowOrigin);
       const areDefault = flags.ports === defaultPorts;
       const nodeArgs = ['--cluster', cluster];
       if (snapshotEvery !== undefined) nodeArgs.push('--snapshot-every', String(snapshotEvery));
       if (maxState !== undefined) nodeArgs.push('--max-state', String(maxState));
+      if (electionTimeoutMs) nodeArgs.push('--election-timeout-ms', String(electionTimeoutMs));
       if (flags.onDisk) nodeArgs.push('--on-disk');
       const { archive } = archiveOf(flags);
       if (archive) nodeArgs.push('--archive', archive.folder);

@@ -18,12 +18,14 @@ export interface ClockOptions {
   /**
    * A follower or candidate gets `minimumElapsed` after `minimum`, and `timedOut` after up to
    * `jitter` more, chosen at random each time. Split votes are rare if the jitter is many times
-   * what a message and a write to disk take. Milliseconds. Default 400 and 400.
+   * what a message and a write to disk take. Milliseconds. Default 400 and 400. `clock` also takes
+   * one number for both, and its default heartbeat is then 3/16 of that number.
    */
   readonly electionTimeoutMs?: { readonly minimum: number; readonly jitter: number };
   /**
    * A leader gets `timedOut`, and sends heartbeats, after this time. It must be below the minimum
-   * election timeout. Milliseconds. Default 75.
+   * election timeout. A leader steps down after `maxHeartbeatsWithoutQuorum` heartbeats without an
+   * answer of a quorum or of its disk, whatever the election timeout. Milliseconds. Default 75.
    */
   readonly heartbeatMs?: number;
   /** Returns a number from 0 to 1, different on every node. Default `Math.random`. */
@@ -36,6 +38,17 @@ export interface ClockOptions {
    */
   readonly onLateness?: (latenessMs: number) => void;
 }
+
+/** The minimum and the jitter, or one number for both. */
+export type ElectionTimeout = number | NonNullable<ClockOptions['electionTimeoutMs']>;
+
+/** `Ms` is inferred from a call, so `Parameters<typeof clock>` has only the object form. */
+type ClockArgument<Ms> = Omit<ClockOptions, 'electionTimeoutMs'> & {
+  readonly electionTimeoutMs?: Exclude<ElectionTimeout, number> | (Ms extends number ? Ms : never);
+};
+
+export const defaultElectionTimeoutMs = 400;
+export const defaultHeartbeatMs = 75;
 
 /**
  * The election timer of a node. With a minimum of 4, a jitter of 4 and a heartbeat of 2, where `f`
@@ -57,11 +70,13 @@ export interface ClockOptions {
  * declare const others: Omit<Adapters, 'clock'>;
  *
  * // For a slow network: an election begins after 1 to 2 seconds without a leader.
- * const slow = clock({ electionTimeoutMs: { minimum: 1000, jitter: 1000 }, heartbeatMs: 200 });
+ * const slow = clock({ electionTimeoutMs: 1000 });
  * loop(core, { ...others, clock: slow }).subscribe();
  * ```
  */
-export function clock(options: ClockOptions = {}): OperatorFunction<ClockAction, ClockInput> {
+export function clock<Ms = never>(
+  options: ClockArgument<Ms> = {},
+): OperatorFunction<ClockAction, ClockInput> {
   const settings = settingsOf(options);
   if ((options.scheduler ?? turnScheduler) !== turnScheduler) return timeouts(settings);
   return (action$) =>
@@ -210,19 +225,36 @@ class ElectionTimer {
   }
 }
 
-function settingsOf(options: ClockOptions): Settings {
-  const { minimum, jitter } = options.electionTimeoutMs ?? { minimum: 400, jitter: 400 };
-  const { heartbeatMs = 75, random = Math.random, scheduler = currentScheduler() } = options;
-  const durations = {
-    'electionTimeoutMs.minimum': minimum,
-    'electionTimeoutMs.jitter': jitter,
-    heartbeatMs,
-    'electionTimeoutMs.minimum + jitter': minimum + jitter,
-  };
-  for (const [field, ms] of Object.entries(durations)) {
-    if (typeof ms === 'number' && ms > 0 && ms <= maxDelayMs) continue;
-    throw new ConfigError(field, `must be milliseconds above 0 and below 2^31, not ${ms}`);
+/** Throws a ConfigError. */
+export function electionTimesOf(given?: ElectionTimeout): Exclude<ElectionTimeout, number> {
+  const value = given ?? defaultElectionTimeoutMs;
+  if (typeof value === 'object') {
+    const { minimum, jitter } = value;
+    checkDuration('electionTimeoutMs.minimum', minimum);
+    checkDuration('electionTimeoutMs.jitter', jitter);
+    checkDuration('electionTimeoutMs.minimum + jitter', minimum + jitter);
+    return value;
   }
+  if (typeof value === 'number' && value > 0 && 2 * value <= maxDelayMs) {
+    return { minimum: value, jitter: value };
+  }
+  const shown = typeof value === 'string' ? `the text "${String(value)}"` : value;
+  const text = `must be milliseconds above 0 and below 2^30, such as 2000, not ${shown}`;
+  throw new ConfigError('electionTimeoutMs', text);
+}
+
+function checkDuration(field: string, ms: number): void {
+  if (typeof ms === 'number' && ms > 0 && ms <= maxDelayMs) return;
+  throw new ConfigError(field, `must be milliseconds above 0 and below 2^31, not ${ms}`);
+}
+
+function settingsOf(options: ClockArgument<number>): Settings {
+  const { minimum, jitter } = electionTimesOf(options.electionTimeoutMs);
+  const scale =
+    typeof options.electionTimeoutMs === 'number' ? minimum / defaultElectionTimeoutMs : 1;
+  const { heartbeatMs = defaultHeartbeatMs * scale } = options;
+  const { random = Math.random, scheduler = currentScheduler() } = options;
+  checkDuration('heartbeatMs', heartbeatMs);
   if (heartbeatMs >= minimum) {
     throw new ConfigError(
       'heartbeatMs',

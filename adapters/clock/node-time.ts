@@ -3,6 +3,7 @@ import type { MonoTypeOperatorFunction, SchedulerLike } from 'rxjs';
 import { asyncScheduler, identity, ignoreElements, interval, pipe, takeUntil } from 'rxjs';
 import type { Adapters } from '../../lib/loop.js';
 import { checkedOperator } from '../../lib/loop.js';
+import type { ClockOptions } from './clock.js';
 import { clock } from './clock.js';
 import { inBackground, stopAfterDiagram } from './diagram-end.js';
 import { ContextScheduler } from './start-context.js';
@@ -22,10 +23,11 @@ export function nodeTime(given: SchedulerLike | null = defaultScheduler()): Node
 
 /** The clock adapter of a node. Virtual time ends after the last timeout, and calls `halt`. */
 export function nodeClock(
-  { scheduler, timeoutMs }: { readonly scheduler: SchedulerLike; readonly timeoutMs: number },
+  options: ClockOptions & { readonly scheduler: SchedulerLike; readonly timeoutMs: number },
   halt: () => void,
-  given: Adapters['clock'] = clock({ scheduler }),
+  given: Adapters['clock'] = clock(options),
 ): Adapters['clock'] {
+  const { scheduler, timeoutMs } = options;
   return pipe(checkedOperator('clock', given), stopAfterDiagram(scheduler, halt, timeoutMs));
 }
 

@@ -15,7 +15,10 @@ import { keyValueMachine } from './machine.js';
 export interface KeyValueNodeOptions
   extends
     SecurityOptions,
-    Pick<HostOptions, 'priority' | 'recordValues' | 'maxSnapshotBytesPerSecond'> {
+    Pick<
+      HostOptions,
+      'priority' | 'recordValues' | 'maxSnapshotBytesPerSecond' | 'electionTimeoutMs'
+    > {
   readonly id: NodeId;
   /** The same on all nodes of a cluster. Null: the name that the folder or a contact has. */
   readonly cluster: string | null;

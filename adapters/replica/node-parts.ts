@@ -8,6 +8,7 @@ import type { Connect } from './peers.js';
 import type { RecentCommands } from './recent-commands.js';
 import type { ReplicatedState } from './state/replicated-state.js';
 import type { StatusTracker } from './status.js';
+import type { Timing } from './timing.js';
 
 /** `handOver`: a leader first passes on its role. `halt`: the loop ends at once. */
 export type StopMode = 'handOver' | 'halt';
@@ -15,6 +16,7 @@ export type StopMode = 'handOver' | 'halt';
 export interface NodeParts extends NodeTime {
   readonly options: NodeOptions;
   readonly clock: Adapters['clock'];
+  readonly timing: Timing;
   readonly tracker: StatusTracker;
   readonly replicated: ReplicatedState;
   /** Undefined: the node answers no watches. */

@@ -4,6 +4,7 @@ import type { Limits, Priority, Recovered } from '../../lib/config.js';
 import type { ClockAction, NetworkAction } from '../../lib/action.js';
 import type { ClockInput, Input, NetworkInput } from '../../lib/input.js';
 import type { NodeId } from '../../lib/position.js';
+import type { ElectionTimeout } from '../clock/clock.js';
 import type { SnapshotStore } from '../codec/snapshot-store.js';
 import type { Connection } from '../rpc/connection.js';
 import type { Failure } from '../rpc/protocol.js';
@@ -47,9 +48,17 @@ export interface CommonOptions {
   readonly limits?: Partial<StateMachineLimits>;
   /**
    * How long a request waits for a leader, with all its tries, in milliseconds, from 0 to 2^31 - 1.
-   * Default 5,000. In an app, a value that you give also limits the wait behind other commands.
+   * Default 5,000, or 12.5 times a longer `electionTimeoutMs`. In an app, a value that you give also
+   * limits the wait behind other commands.
    */
   readonly timeoutMs?: number;
+  /**
+   * For slow networks and disks: an election begins after one to two times this many milliseconds
+   * without a leader. Above the default of 400, a leader's wait for its quorum and the waits for
+   * other nodes grow in proportion. Heartbeats stay at 75 ms, so nodes with different values work
+   * together. It also takes `{ minimum, jitter }`. The `clock` of a `customReplica` replaces it.
+   */
+  readonly electionTimeoutMs?: ElectionTimeout;
   /**
    * Receives a line for each event of the protocol, before other nodes can see its effect. The
    * format is that of `traced`; `traceFile({ path }).write` keeps the lines in a file. An error
@@ -132,7 +141,7 @@ export interface NodeOptions {
    * added to an existing cluster.
    */
   readonly initialVoters: readonly NodeId[];
-  /** Default `clock({ scheduler })`. */
+  /** Default: a `clock` that follows `electionTimeoutMs`. */
   readonly clock?: OperatorFunction<ClockAction, ClockInput> | undefined;
   /**
    * The time of the node; commands of one turn share a log entry. Default `turnScheduler`. Null:
@@ -153,6 +162,7 @@ export interface NodeOptions {
   readonly snapshotEvery?: SnapshotPolicy | undefined;
   readonly limits?: Partial<StateMachineLimits> | undefined;
   readonly timeoutMs?: number | undefined;
+  readonly electionTimeoutMs?: ElectionTimeout | undefined;
   readonly trace?: ((line: string) => void) | null | undefined;
   readonly record?: ((line: string) => void) | undefined;
   readonly recordValues?: boolean | undefined;

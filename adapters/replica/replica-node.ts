@@ -23,6 +23,8 @@ import type { MemberAddress } from './requests/command-log.js';
 import { LocalClient } from './requests/local-client.js';
 import { NodeRequests } from './requests/node-requests.js';
 import { StatusTracker } from './status.js';
+import type { Timing } from './timing.js';
+import { timingOf } from './timing.js';
 import type { NodeOptions, OpenDevices } from './options.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
 import type { RecentCommands } from './recent-commands.js';
@@ -50,6 +52,7 @@ export class ReplicaNode {
   /** See `NodeTime`. */
   readonly upkeep: SchedulerLike;
   readonly timeoutMs: number;
+  readonly timing: Timing;
   readonly admission: Admission;
   readonly client: LocalClient;
   readonly requests: NodeRequests;
@@ -65,7 +68,8 @@ export class ReplicaNode {
     readonly options: NodeOptions,
     private readonly extensions: Extensions = {},
   ) {
-    const { id, machine, timeoutMs = 5000, priority = 1 } = options;
+    const timing = (this.timing = timingOf(options));
+    const { id, machine, timeoutMs = timing.scaled(5000), priority = 1 } = options;
     // Throws a ConfigError now, not when the core starts.
     priorityOf({ priority });
     const fault = validateNodeId(id);
@@ -97,6 +101,7 @@ export class ReplicaNode {
     this.parts = {
       scheduler,
       upkeep,
+      timing,
       tracker,
       recent,
       replicated,
@@ -104,7 +109,11 @@ export class ReplicaNode {
       connect,
       stop$,
       options: { ...options, scheduler: options.scheduler === null ? null : scheduler },
-      clock: nodeClock({ scheduler, timeoutMs }, () => stop$.next('halt'), options.clock),
+      clock: nodeClock(
+        { ...timing, scheduler, timeoutMs },
+        () => stop$.next('halt'),
+        options.clock,
+      ),
       commitAwaited$: requests.commitAwaited$,
     };
     const admission = (this.admission = new Admission(options.limits));

@@ -13,7 +13,7 @@ export type RoomStore = Store<Uint8Array, Uint8Array>;
 
 export interface RoomOptions<State, Command, Result, About = undefined> extends Omit<
   ReducerOptions<State, Command, Result>,
-  'id' | 'priority'
+  'id' | 'priority' | 'electionTimeoutMs'
 > {
   /** The same for all members: 1 to 256 characters. Rooms of other names may share the channel. */
   readonly name: string;

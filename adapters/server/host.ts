@@ -24,6 +24,7 @@ import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js
 import { Guard } from '../replica/start/guard.js';
 import { archiveDuty } from '../replica/state/committed-log.js';
 import { checkedSnapshots, savedHead } from '../replica/state/snapshots.js';
+import { timingOf } from '../replica/timing.js';
 import type { Batch } from '../replica/operators/unloading.js';
 import { placeholderOf } from '../replica/operators/unloading.js';
 import type { OnAnswer } from '../rpc/forwarding.js';
@@ -89,6 +90,8 @@ export class HostedNode implements StartedNode {
     if ((options.cluster?.length ?? 0) > maxNameLength) {
       throw new ConfigError('cluster', `give a name of at most ${maxNameLength} characters`);
     }
+    // Throws a ConfigError before `Security` opens the audit log.
+    timingOf(options);
     this.security = new Security(options, {
       id,
       port: parseAddress(options.listen).port,

@@ -39,7 +39,7 @@ export interface RouteHost extends RequestHandler {
 export interface HostOptions
   extends
     Pick<NodeOptions, 'id' | 'snapshotEvery' | 'limits' | 'timeoutMs' | 'priority'>,
-    Pick<NodeOptions, 'trace' | 'record' | 'recordValues' | 'archiver'>,
+    Pick<NodeOptions, 'trace' | 'record' | 'recordValues' | 'archiver' | 'electionTimeoutMs'>,
     SecurityOptions {
   /** The same on all nodes of a cluster. Null: read the name from the folder, or ask a contact. */
   readonly cluster: string | null;

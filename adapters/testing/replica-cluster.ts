@@ -6,7 +6,8 @@ import type { MemoryClusterOptions } from './memory-cluster.js';
 import { MemoryCluster } from './memory-cluster.js';
 import type { Returning } from '../state-machine/options.js';
 
-type Given = 'reducer' | 'initialState' | 'id' | 'store' | 'scheduler' | 'streams';
+type Given =
+  'electionTimeoutMs' | 'reducer' | 'initialState' | 'id' | 'store' | 'scheduler' | 'streams';
 
 export interface ReplicaClusterOptions<State, Command, Result>
   extends

@@ -3,6 +3,7 @@ import type { OperatorFunction } from 'rxjs';
 import { Observable, tap } from 'rxjs';
 import type { Action } from '../../../lib/action.js';
 import type { Unload } from '../../../lib/config.js';
+import { defaultLimits } from '../../../lib/config.js';
 import type { Input } from '../../../lib/input.js';
 import { Node } from '../../../lib/node.js';
 import type { LogIndex } from '../../../lib/position.js';
@@ -12,6 +13,7 @@ import { Recorder } from '../../trace/recorder.js';
 import { traced } from '../../trace/trace.js';
 import type { Machine } from '../machine.js';
 import { unpackBatch } from '../requests/command-log.js';
+import { timingOf } from '../timing.js';
 import { batchCommitNotifications } from './commit-batching.js';
 import type { NodeOptions, ReplicaStore } from '../options.js';
 import type { Batch } from './unloading.js';
@@ -40,12 +42,15 @@ export function coreOf<S>(
   const { trace, record: write, recordValues, machine } = options;
   const sizeOf = (batch: Batch): number => batch.length;
   const voters = initialVoters.length > 0 ? { initialVoters } : {};
-  const limits = options.steering && { limits: options.steering.limits };
+  const usual = defaultLimits.maxHeartbeatsWithoutQuorum;
+  const heartbeats = timingOf(options).scaled(usual);
+  const limits =
+    options.steering?.limits ?? (heartbeats > usual && { maxHeartbeatsWithoutQuorum: heartbeats });
   const config = {
     ...recovered,
     id,
     ...voters,
-    ...limits,
+    ...(limits && { limits }),
     ...(unload && { unload }),
     sizeOf,
     priority,
