@@ -2,6 +2,7 @@
 import { fromEvent, merge, ReplaySubject, take } from 'rxjs';
 import type { KeyValueEvent, KeyValueNodeOptions } from '../key-value/node.js';
 import { runNode } from '../key-value/node.js';
+import { timingOf } from '../replica/timing.js';
 import { describeEvent } from '../server/events.js';
 import { stripControlChars } from '../codec/text.js';
 
@@ -20,9 +21,10 @@ export async function nodeProcess(options: KeyValueNodeOptions): Promise<void> {
   const watch = signal$.pipe(take(1)).subscribe(stop$);
   // The parent ended before this process listened for 'disconnect'.
   if (process.send !== undefined && !process.connected) stop$.next('disconnect');
+  const limitMs = timingOf(options).scaled(stopMs);
   // Without this listener a second signal would end the process at once.
   const forceExit = signal$.subscribe(() => {
-    setTimeout(() => process.exit(process.exitCode ?? 0), stopMs).unref();
+    setTimeout(() => process.exit(process.exitCode ?? 0), limitMs).unref();
   });
   try {
     await runNode(options, stop$, reporter(options));

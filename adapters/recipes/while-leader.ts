@@ -36,7 +36,8 @@ const retryDelayMs = 500;
  * leaders have acknowledged. When the leadership ends, an Observable is unsubscribed, and the
  * `signal` of an async function is aborted. A node of priority 0 never runs it.
  *
- * A leader that is cut off learns of its successor only after some heartbeats, and works on until
+ * A leader that is cut off works on until it steps down: after 750 ms by default, up to eight times
+ * later in a slow cluster, and later with a longer `electionTimeoutMs`. Its successor may work by
  * then. Pass the term to other systems, and refuse a lower term there than one seen before.
  *
  *     leads            --3------x---7----|      terms; x: no longer the leader

@@ -12,10 +12,14 @@ import { connectToPeer, servePeer } from '../rpc/peer-connection.js';
 import type { Devices, NodeOptions } from './options.js';
 import type { NodeAnswer, NodeRequest } from './protocol.js';
 import { nodeProtocol } from './protocol.js';
+import { timingOf } from './timing.js';
 
 type Bytes = Uint8Array;
 
-interface CustomNetworkOptions extends Pick<NodeOptions, 'id' | 'connect' | 'timeoutMs'> {
+interface CustomNetworkOptions extends Pick<
+  NodeOptions,
+  'id' | 'connect' | 'timeoutMs' | 'electionTimeoutMs' | 'clock'
+> {
   readonly network: ChannelNetwork<Bytes, Bytes>;
   readonly streams?: PeerStreams | undefined;
   readonly startRules?: unknown;
@@ -32,7 +36,7 @@ export function customNetwork(
   scheduler: SchedulerLike,
   warn: (text: string) => void,
 ): CustomNetwork {
-  const { id, timeoutMs = 5000 } = options;
+  const { id, timeoutMs = timingOf(options).scaled(5000) } = options;
   const network = checkedOperator('network', options.network);
   const streams =
     options.connect === undefined ? (options.streams ?? options.network.streams) : undefined;

@@ -160,6 +160,7 @@ function viewOf<S>(
     machine,
     initialVoters,
     scheduler,
+    timing: parts.timing,
     tracker,
     report: tracker,
     log,

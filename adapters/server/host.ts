@@ -9,6 +9,7 @@ import { ConfigError } from '../../lib/config.js';
 import type { NodeId } from '../../lib/position.js';
 import { trusted } from '../codec/isolation.js';
 import { initialVotersOf, maxNameLength } from '../network/network.js';
+import { defaultWaitsMs } from '../network/websocket/options.js';
 import { acceptPeers, websocketNetwork } from '../network/websocket/websocket-network.js';
 import type { AddressBook } from '../replica/duties/address-book.js';
 import { nameHistory } from '../replica/duties/history-naming.js';
@@ -29,6 +30,7 @@ import type { Batch } from '../replica/operators/unloading.js';
 import { placeholderOf } from '../replica/operators/unloading.js';
 import type { OnAnswer } from '../rpc/forwarding.js';
 import type { Identity } from '../rpc/identity.js';
+import { peerConnectTimeoutMs } from '../rpc/node-connection.js';
 import type { Failure } from '../rpc/protocol.js';
 import type { DiskStore, SnapshotFile } from '../storage/disk/disk-store.js';
 import { diskStore, StoreError } from '../storage/disk/disk-store.js';
@@ -259,6 +261,7 @@ export class HostedNode implements StartedNode {
         contacts,
         stop$: this.node.stop$,
         tls: tls?.dial(),
+        timeoutMs: this.node.timing.scaled(peerConnectTimeoutMs),
         onNoAnswer: () => onEvent?.({ type: 'contactsUnreachable', contacts }),
       }));
     if (cluster === null) return null;
@@ -360,6 +363,7 @@ export class HostedNode implements StartedNode {
       mergeMap(() => health.unreachable),
     );
     const accepted$ = new Subject<NodeId>();
+    const { scaled } = this.node.timing;
     return websocketNetwork<Bytes, SnapshotFile>({
       cluster: others.cluster,
       id,
@@ -375,6 +379,9 @@ export class HostedNode implements StartedNode {
       commands: batchCodec,
       snapshots: checkedSnapshots(snapshots, ({ notes }) => guard.log.onSnapshot(notes)),
       lineage: guard,
+      pingMs: scaled(defaultWaitsMs.ping),
+      handshakeTimeoutMs: scaled(defaultWaitsMs.handshake),
+      stallTimeoutMs: scaled(defaultWaitsMs.stall),
       isPatient: (peer) => this.node.patienceMs(peer) > 0,
       onEvent: (event) => {
         this.addresses.onEvent(event);

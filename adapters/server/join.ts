@@ -2,6 +2,7 @@
 import type { Observable } from 'rxjs';
 import { defer, filter, firstValueFrom, map, merge, repeat, take } from 'rxjs';
 import type { DialTls } from '../network/websocket/options.js';
+import { peerConnectTimeoutMs } from '../rpc/node-connection.js';
 import { ownerOf } from '../storage/disk/disk-store.js';
 import { askStatus } from './ask-node.js';
 import { plannedRecovery } from './recovery.js';
@@ -11,6 +12,8 @@ export interface JoinOptions {
   readonly contacts: readonly string[];
   readonly stop$: Observable<unknown>;
   readonly tls?: DialTls | undefined;
+  /** The wait for each contact. Default 3,000. */
+  readonly timeoutMs?: number;
   /** Called once, when no contact has answered in the first round. */
   readonly onNoAnswer: () => void;
   /** The pause between two rounds. Default 500. */
@@ -24,12 +27,13 @@ export interface JoinOptions {
  */
 export async function findCluster(options: JoinOptions): Promise<string | null> {
   const { folder, contacts, stop$, onNoAnswer, retryDelayMs = 500, tls } = options;
+  const { timeoutMs = peerConnectTimeoutMs } = options;
   const owner = (await plannedRecovery(folder)) ?? (await ownerOf(folder));
   if (owner !== null) return owner.cluster;
   let isReported = false;
   const askContacts = async (): Promise<string | null> => {
     for (const address of contacts) {
-      const status = await askStatus(address, 1500, undefined, tls);
+      const status = await askStatus(address, timeoutMs, undefined, tls);
       if (!(status instanceof Error)) return status.cluster;
     }
     if (!isReported) onNoAnswer();

@@ -6,7 +6,12 @@ import type { AddressBook } from '../replica/duties/address-book.js';
 import type { ReplicaNode } from '../replica/replica-node.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
-import { connect, isAccessFault, nodeTimeouts } from '../rpc/node-connection.js';
+import {
+  connect,
+  isAccessFault,
+  nodeTimeouts,
+  peerConnectTimeoutMs,
+} from '../rpc/node-connection.js';
 import type { Failure } from '../rpc/protocol.js';
 import { askNode, askStatus } from './ask-node.js';
 import { verdictOf } from './monitoring/verdict.js';
@@ -92,11 +97,13 @@ export class OtherNodes {
 
   /** Opens a connection for forwarded requests. */
   connect(id: NodeId): Promise<Connection<NodeRequest, NodeAnswer>> {
+    const { scaled } = this.node.timing;
     return connect(this.addressOf(id) ?? '', nodeProtocol(), {
       cluster: this.cluster,
       forwarded: true,
       tls: this.tls?.dial(id),
-      connectTimeoutMs: nodeTimeouts.connectTimeoutMs + this.node.patienceMs(id),
+      connectTimeoutMs: scaled(peerConnectTimeoutMs) + this.node.patienceMs(id),
+      pingMs: scaled(nodeTimeouts.pingMs),
       isPatient: () => this.node.patienceMs(id) > 0,
     });
   }
@@ -110,7 +117,8 @@ export class OtherNodes {
     request: NodeRequest,
     timeoutMs: number,
   ): Promise<NodeAnswer | Failure | Error> {
-    const answer = await askNode(address, request, timeoutMs, this.cluster, this.tls?.dial());
+    const waitMs = this.node.timing.scaled(timeoutMs);
+    const answer = await askNode(address, request, waitMs, this.cluster, this.tls?.dial());
     if (!(answer instanceof Error) || !isAccessFault(answer.message)) return answer;
     const id = this.all().get(address) ?? null;
     if (id !== null && !this.reported.has(id)) {

@@ -29,7 +29,10 @@ const porcupine = 'marble-tests/linearizability/porcupine';
 /** This test takes 15 minutes, so only its own part runs it, in shares. */
 const fiveNodes = 'marble-tests/progress/five-nodes.campaign.test.ts';
 
-const excluded = `--exclude '${porcupine}/**' --exclude ${fiveNodes}`;
+/** These tests run real processes for minutes, so only their own part runs them. */
+const slowClusters = 'marble-tests/progress/real-';
+
+const excluded = `--exclude '${porcupine}/**' --exclude ${fiveNodes} --exclude '${slowClusters}*'`;
 
 const unitTests = (node) =>
   shares(8).map((share) => `${fresh} ${vitest(node, `--shard ${share} ${excluded}`)}`);
@@ -117,6 +120,12 @@ export const parts = {
   cluster: {
     about: "all tests with real processes, and Keyv's own suite, on Node 20",
     jobs: shares(10).map((share) => vitest(20, `--mode cluster --shard ${share}`)),
+  },
+  'slow-clusters': {
+    about: 'real processes on slow links and disks',
+    jobs: testsOf('progress')
+      .filter((file) => file.startsWith(slowClusters))
+      .map((file) => vitest(24, file)),
   },
   releases: { about: 'further ways to upgrade', jobs: restOf(24, 'releases') },
   package: {

@@ -134,6 +134,7 @@ describe('exit codes', () => {
     [['start', '--ports', '7101,7101'], 'listed twice'],
     [['start', '--ports', '99999'], '"127.0.0.1:99999" is not an address'],
     [['start', '--snapshot-every', '0'], 'a whole number of at least 1'],
+    [['start', '--election-timeout-ms', '2s'], 'milliseconds above 0'],
     [['node'], "required option '--data <folder>'"],
     [['node', '--id', 'a', '--data', 'x', '--listen', '0.0.0.0:7101'], '--insecure'],
     [['node', '--id', '', '--data', 'x', '--listen', '127.0.0.1:1'], '--id'],

@@ -1,8 +1,9 @@
 /** `rxraft start`: its output, the commands that it suggests, restarts and Ctrl-C. */
+import { execFileSync } from 'node:child_process';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { cleanUp, Cluster, isAlive, Run, temporaryFolder, until } from './cluster.js';
+import { cleanUp, Cluster, freePorts, isAlive, Run, temporaryFolder, until } from './cluster.js';
 
 describe('a cluster on this machine', () => {
   let cluster: Cluster;
@@ -143,5 +144,18 @@ describe('a cluster with a node that does not start', () => {
     expect((await cluster.client(['put', 'color', 'red'])).code).toBe(0);
     rmSync(markOf('n3'));
     await until('n3 is back', async () => (await cluster.report()).verdict.startsWith('Healthy'));
+  });
+});
+
+describe('--election-timeout-ms', () => {
+  afterAll(cleanUp);
+
+  it('reaches each node of rxraft start', async () => {
+    const args = ['start', '--ports', (await freePorts(1)).join(), '--election-timeout-ms', '450'];
+    const run = new Run(args, { folder: temporaryFolder() });
+    await run.waitForOutput(/kill -9 \d+/);
+    const [, pid = ''] = /kill -9 (\d+)/.exec(run.output) ?? [];
+    const command = execFileSync('ps', ['-ww', '-o', 'args=', '-p', pid], { encoding: 'utf8' });
+    expect(command).toContain('--election-timeout-ms 450');
   });
 });

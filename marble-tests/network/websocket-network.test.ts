@@ -3,13 +3,14 @@ import type { LookupOptions } from 'node:dns';
 import dns from 'node:dns';
 import { createServer } from 'node:http';
 import { createServer as createRawServer, type Socket } from 'node:net';
-import { Subject, throwError } from 'rxjs';
+import { Subject, throwError, VirtualTimeScheduler } from 'rxjs';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { networkAcceptance } from '../../adapters/testing/network-acceptance.js';
 import type { NetworkEvent } from '../../adapters/network/websocket/websocket-network.js';
 import { acceptPeers } from '../../adapters/network/websocket/websocket-network.js';
 import { memoryInUse } from '../memory.js';
+import { advance } from '../stepped-time.js';
 import type { Options } from './websocket-nodes.js';
 import {
   cleanups,
@@ -155,6 +156,28 @@ describe('a connection', () => {
     expect(a.of('unsent').length).toBeGreaterThan(0);
     a.subscription.unsubscribe();
     await until(() => raw.every((socket) => socket.destroyed || socket.readableEnded), 'all cut');
+  });
+
+  it.each([
+    ['is made if dialling and the handshake each keep the limit', 2999, 'connected'],
+    ['is closed if the welcome is late', 3000, 'disconnected'],
+  ] as const)('%s', async (_, welcomeMs, outcome) => {
+    const scheduler = new VirtualTimeScheduler();
+    const { servers, a } = await open({ scheduler });
+    const verifyClient = (): boolean => {
+      advance(scheduler, 2400);
+      return true;
+    };
+    const server = await fakeServer(servers, { verifyClient });
+    server.on('connection', (socket) => {
+      socket.once('message', () => {
+        advance(scheduler, welcomeMs);
+        socket.send(welcome);
+      });
+    });
+    a.send('b', vote('a', 1));
+    await until(() => a.of('connected').length + a.of('disconnected').length > 0, 'an outcome');
+    expect(a.of(outcome)).toHaveLength(1);
   });
 
   it('without traffic is closed by the node that opened it (H15)', async () => {

@@ -1,5 +1,5 @@
 /** The start rules within one node. `deployment/disk-check.test.ts` runs them in clusters. */
-import { NEVER, Subject } from 'rxjs';
+import { NEVER, ReplaySubject, Subject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { inlineSnapshots } from '../../adapters/codec/snapshot-store.js';
 import type { NodeAnswer } from '../../adapters/replica/protocol.js';
@@ -126,4 +126,21 @@ it('a node that starts drops the saved positions of removed members', async () =
   for (const id of ['b', 'gone']) store.peerLogs.set(id, { term: 1, index: 1, wasLeader: false });
   await start();
   expect([...store.peerLogs.keys()]).toEqual(['b']);
+});
+
+describe('a node whose questions get no answer', () => {
+  it.each([
+    ['waits longer in each round if its disk is empty', true, [2000, 4000, 6000, 8000, 8000]],
+    ['starts after one short wait if its disk is intact', false, [500]],
+  ])('%s', async (_, isEmpty, expected) => {
+    const empty = { ...memoryStore<Uint8Array, Uint8Array>(), snapshots: inlineSnapshots };
+    if (isEmpty) store = viewsOf(empty)();
+    const stop$ = new ReplaySubject<void>(1);
+    const ask = vi.fn<DiskCheckOptions['ask']>(async () => new Error('no answer in time'));
+    const started = start({ ask, stop$ });
+    await vi.advanceTimersByTimeAsync(600);
+    stop$.next();
+    await started;
+    expect(ask.mock.calls.map(([, , timeoutMs]) => timeoutMs)).toEqual(expected);
+  });
 });

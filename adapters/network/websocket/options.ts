@@ -108,7 +108,7 @@ export interface WebsocketNetworkOptions<C, S> {
   readonly pingMs?: number;
   /** While true, the silence of this peer closes no connection. Default: always false. */
   readonly isPatient?: (peer: NodeId) => boolean;
-  /** The limit for dialling and the handshake together, in milliseconds. Default 3,000. */
+  /** The limit for dialling, and then for the handshake, in milliseconds. Default 3,000. */
   readonly handshakeTimeoutMs?: number;
   /** How long the transfer of a snapshot may make no progress, in milliseconds. Default 30,000. */
   readonly stallTimeoutMs?: number;
@@ -149,6 +149,8 @@ export interface Settings<C, S> extends Defaulted<C, S> {
 
 export const defaultMaxFrameBytes = 16 << 20;
 
+export const defaultWaitsMs = { ping: 2000, handshake: 3000, stall: 30_000 } as const;
+
 /** Throws a RangeError that names the option. */
 export function settingsOf<C, S>(options: WebsocketNetworkOptions<C, S>): Defaulted<C, S> {
   const settings: Defaulted<C, S> = {
@@ -162,10 +164,10 @@ export function settingsOf<C, S>(options: WebsocketNetworkOptions<C, S>): Defaul
     maxSnapshotBytes: options.maxSnapshotBytes ?? 2 ** 36,
     maxSnapshotBytesPerSecond: options.maxSnapshotBytesPerSecond ?? 64 << 20,
     maxPendingHandshakes: options.maxPendingHandshakes ?? 64,
-    pingMs: options.pingMs ?? 2000,
+    pingMs: options.pingMs ?? defaultWaitsMs.ping,
     isPatient: options.isPatient ?? (() => false),
-    handshakeTimeoutMs: options.handshakeTimeoutMs ?? 3000,
-    stallTimeoutMs: options.stallTimeoutMs ?? 30_000,
+    handshakeTimeoutMs: options.handshakeTimeoutMs ?? defaultWaitsMs.handshake,
+    stallTimeoutMs: options.stallTimeoutMs ?? defaultWaitsMs.stall,
     reconnectDelayMs: options.reconnectDelayMs ?? { minimum: 50, maximum: 2000 },
     random: options.random ?? Math.random,
     scheduler: options.scheduler ?? currentScheduler(),

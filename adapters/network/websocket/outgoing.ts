@@ -1,6 +1,7 @@
 /** The connections that this node opens to its peers. */
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
+import type { Subscription } from 'rxjs';
 import {
   Observable,
   Subject,
@@ -11,8 +12,6 @@ import {
   retry,
   switchMap,
   take,
-  throwError,
-  timeout,
   timer,
 } from 'rxjs';
 import { WebSocket } from 'ws';
@@ -48,24 +47,31 @@ export function dial(
     });
     let wire: Socket | undefined;
     const fail = (cause: string): void => subscriber.error(new Error(cause));
+    const startLimit = (): Subscription =>
+      scheduler.schedule(() => fail('no answer to the handshake in time'), handshakeTimeoutMs);
+    let limit = startLimit();
     socket.on('error', (error) => fail(error.message));
     socket.on('close', (code, reason) =>
       fail(`closed with ${code} ${reason.toString()}`.trimEnd()),
     );
     socket.on('upgrade', (response: Partial<IncomingMessage>) => (wire = response.socket));
-    socket.on('open', () => socket.send(encodeHello(hello)));
+    socket.on('open', () => {
+      // A distant peer has taken up to three round trips by now.
+      limit.unsubscribe();
+      limit = startLimit();
+      socket.send(encodeHello(hello));
+    });
     socket.once('message', (data, isBinary) => {
+      limit.unsubscribe();
       const fault = validateWelcome(hello, data as Buffer, isBinary);
       if (fault !== null) fail(`refused: ${fault}`);
       else subscriber.next([socket, wire]);
     });
-    return () => socket.terminate();
+    return () => {
+      limit.unsubscribe();
+      socket.terminate();
+    };
   }).pipe(
-    timeout({
-      first: handshakeTimeoutMs,
-      scheduler,
-      with: () => throwError(() => new Error('no answer to the handshake in time')),
-    }),
     switchMap(([socket, wire]) =>
       merge(
         of(socket),

@@ -31,6 +31,7 @@ export class Administration {
       sender$,
       stateMachine: log,
       scheduler,
+      timing: node.timing,
       askStatus: (address) => addresses.askStatus(address),
       limits,
       readinessOf: (each) => readinessOf(each, node),

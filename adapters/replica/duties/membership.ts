@@ -39,7 +39,7 @@ import { hasStarted } from './member-limits.js';
 import { checkCluster, checkFormat, checkIdentity } from './newcomer.js';
 import type { PromotionOptions, Readiness } from './promotion.js';
 
-export interface MembershipOptions extends Pick<PromotionOptions, 'limits'> {
+export interface MembershipOptions extends Pick<PromotionOptions, 'limits' | 'timing'> {
   readonly id: NodeId;
   readonly stateMachine: Pick<
     StateMachine<unknown, MemberAddress, unknown>,
@@ -138,7 +138,7 @@ export class MembershipChanger {
   }
 
   private async run(change: Change): Promise<void> {
-    const { id, leader$, timeoutMs = 8000 } = this.options;
+    const { id, leader$, timing, timeoutMs = timing?.scaled(8000) ?? 8000 } = this.options;
     this.deadline = performance.now() + timeoutMs;
     const lost$ = new ReplaySubject<never>(1);
     this.lost$ = lost$;
@@ -269,7 +269,8 @@ export class MembershipChanger {
     config: ClusterConfig,
     known?: NodeId,
   ): Promise<void> {
-    const { id, stateMachine, sender$, idleTimeoutMs = 1500 } = this.options;
+    const { id, stateMachine, sender$, timing } = this.options;
+    const { idleTimeoutMs = timing?.scaled(1500) ?? 1500 } = this.options;
     let silent = voters;
     const enough$ = sender$.pipe(
       startWith(id, known),

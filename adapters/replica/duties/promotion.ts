@@ -9,6 +9,7 @@ import type { NodeStatus } from '../node-status.js';
 import type { Connect } from '../peers.js';
 import { statusOf } from '../peers.js';
 import type { TrackedStatus } from '../status.js';
+import type { Timing } from '../timing.js';
 import type { MemberLimits } from './member-limits.js';
 
 export interface PromotionOptions {
@@ -16,6 +17,7 @@ export interface PromotionOptions {
   readonly tracker: TrackedStatus;
   readonly limits?: Pick<MemberLimits, 'refusalOf'> | undefined;
   readonly scheduler?: SchedulerLike | undefined;
+  readonly timing?: Timing;
 }
 
 export type Readiness =
@@ -37,7 +39,11 @@ export function readinessOf(id: NodeId, options: PromotionOptions): Observable<R
   const hasApplied = ({ applied, health }: NodeStatus): boolean =>
     applied >= target && health?.isLoading !== true;
   return defer(() => statusOf(id, connect)).pipe(
-    timeout({ first: silenceMs, with: () => of(null), scheduler }),
+    timeout({
+      first: options.timing?.scaled(silenceMs) ?? silenceMs,
+      with: () => of(null),
+      scheduler,
+    }),
     repeat({ delay: () => timer(round.pauseMs, scheduler) }),
     first((status, at) => status === null || hasApplied(status) || at + 1 === round.questions),
     switchMap(async (status): Promise<Readiness> => {

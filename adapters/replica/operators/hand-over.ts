@@ -8,7 +8,7 @@ import type { NodeParts } from '../node-parts.js';
 /** A leader that stops waits at most this long for another node to take over. */
 const handOverTimeoutMs = 1000;
 
-interface Stopping extends Pick<NodeParts, 'options' | 'stop$' | 'tracker' | 'upkeep'> {
+interface Stopping extends Pick<NodeParts, 'options' | 'stop$' | 'timing' | 'tracker' | 'upkeep'> {
   readonly log: Pick<StateMachine<unknown, never, unknown>, 'transferLeadership'>;
   readonly setPriority: (priority: Priority) => void;
 }
@@ -36,5 +36,6 @@ function handOver(node: Stopping): Observable<unknown> {
     tap(() => tracker.phase$.next('handedOver')),
     followMs > 0 ? delay(followMs, scheduler) : identity,
   );
-  return race(transferred$, timer(handOverTimeoutMs, scheduler)).pipe(catchError(() => of(null)));
+  const late$ = timer(node.timing.scaled(handOverTimeoutMs), scheduler);
+  return race(transferred$, late$).pipe(catchError(() => of(null)));
 }

@@ -6,6 +6,7 @@ import type { NodeId } from '../../../lib/position.js';
 import { errorMessage } from '../../errors.js';
 import type { Devices, NodeEndpoint, NodeOptions, OpenDevices, ReplicaStore } from '../options.js';
 import type { ReplicaNode } from '../replica-node.js';
+import type { Timing } from '../timing.js';
 import { Guard } from './guard.js';
 import type { StartExchangeOptions } from './start-exchange.js';
 import { answerTimeoutMs } from './start-exchange.js';
@@ -49,7 +50,7 @@ export function withStartRules(
       if (admitted === null) await store.close();
     }
   };
-  const ask = askerOf(connect);
+  const ask = askerOf(connect, node.timing);
   const others = (): NodeId[] => [...known].filter((each) => each !== id);
   // Requests of nodes are not forwarded, so this one must find the leader.
   const findVoters = async (asked: NodeId): Promise<void> => {
@@ -76,14 +77,17 @@ export function withStartRules(
   return { open, requests };
 }
 
-function askerOf(connect: NonNullable<NodeOptions['connect']>): StartExchangeOptions['ask'] {
+function askerOf(
+  connect: NonNullable<NodeOptions['connect']>,
+  { scaled }: Timing,
+): StartExchangeOptions['ask'] {
   return (id, request, timeoutMs) =>
     firstValueFrom(
       defer(() => connect(id)).pipe(
         switchMap((connection) =>
           defer(() => connection.ask(request)).pipe(finalize(() => connection.close())),
         ),
-        timeout(timeoutMs),
+        timeout(scaled(timeoutMs)),
         catchError((error: unknown) => of(new Error(errorMessage(error)))),
       ),
     );

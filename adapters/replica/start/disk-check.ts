@@ -54,6 +54,12 @@ type Outcome = 'takePart' | 'reopen';
 
 const barrierTimeoutMs = 2000;
 
+/**
+ * A node that can't start without answers waits twice as long for them in its second round, and so
+ * on up to this factor: the others may be far away, or have slow disks.
+ */
+const maxStretch = 4;
+
 /** The pause between two rounds of questions grows by the minimum with each round. */
 const retryDelayMs = { minimum: 50, maximum: 500 };
 
@@ -112,7 +118,8 @@ export class DiskCheck<S = unknown> {
     let state = await this.stateOf(store);
     if (state.isCut) onEvent?.({ type: 'tailCut' });
     for (let round = 1; ; round += 1) {
-      const answers = await unlessStopped(this.ask(store, state));
+      const stretch = Math.min(round, maxStretch);
+      const answers = await unlessStopped(this.ask(store, state, stretch));
       if (answers === null) return null;
       const { state: next, step } = decide(state, answers, performance.now() - begin);
       state = next;
@@ -139,7 +146,7 @@ export class DiskCheck<S = unknown> {
           // An older leader is not known as one, and refuses a request with an incarnation.
           const keepsVote = state.disk === 'own' && answers.peers.some(leads);
           const barrier = await unlessStopped(
-            this.barrier(answers.peers, keepsVote ? sameIncarnation : undefined),
+            this.barrier(answers.peers, stretch, keepsVote ? sameIncarnation : undefined),
           );
           if (barrier === null) break;
           // After a cut tail, the disk keeps its incarnation.
@@ -155,7 +162,7 @@ export class DiskCheck<S = unknown> {
           // The leader may log the incarnation without an answer, which ends the present one.
           await store.setLostPosition(origin);
           state = { ...state, disk: 'outdated' };
-          const logged = await unlessStopped(this.barrier(answers.peers, barrier.index));
+          const logged = await unlessStopped(this.barrier(answers.peers, stretch, barrier.index));
           if (logged !== null) return this.readmit(store, logged, barrier.index);
           break;
         }
@@ -184,7 +191,11 @@ export class DiskCheck<S = unknown> {
     return { ...known, disk: (await store.isCopy?.()) ? 'copy' : 'own' };
   }
 
-  private async ask({ recovered }: StartStore<S>, state: StartState): Promise<Answers> {
+  private async ask(
+    { recovered }: StartStore<S>,
+    state: StartState,
+    stretch: number,
+  ): Promise<Answers> {
     const { disk, term, config, isCut } = state;
     const end = endOf(recovered);
     this.exchange.stored = {
@@ -197,7 +208,9 @@ export class DiskCheck<S = unknown> {
     };
     const isIntact = !isCut && (disk === 'own' || disk === 'readmitted');
     const [answers] = await Promise.all([
-      this.exchange.askOthers(isIntact ? answerTimeoutMs.ownDisk : answerTimeoutMs.lostDisk),
+      this.exchange.askOthers(
+        isIntact ? answerTimeoutMs.ownDisk : stretch * answerTimeoutMs.lostDisk,
+      ),
       // Members may have changed: this node refuses the messages of those that it does not know.
       isIntact ? null : this.options.findNodes?.(),
     ]);
@@ -205,7 +218,11 @@ export class DiskCheck<S = unknown> {
   }
 
   /** Asks the leader, or else each node, which forwards the request. The first answer counts. */
-  private barrier(peers: readonly Peer[], incarnation?: LogIndex): Promise<Barrier | null> {
+  private barrier(
+    peers: readonly Peer[],
+    stretch: number,
+    incarnation?: LogIndex,
+  ): Promise<Barrier | null> {
     const { id, ask } = this.options;
     const request = {
       type: 'barrier',
@@ -215,7 +232,7 @@ export class DiskCheck<S = unknown> {
     const mayForward = ({ term, standing }: Peer): boolean =>
       term > 0 && standing?.phase !== 'starting';
     const answers = peers.filter(peers.some(leads) ? leads : mayForward).map(async (peer) => {
-      const answer = await ask(peer.address, request, barrierTimeoutMs);
+      const answer = await ask(peer.address, request, stretch * barrierTimeoutMs);
       if ('type' in answer && answer.type === 'barrier') return answer;
       throw new Error('no leader');
     });

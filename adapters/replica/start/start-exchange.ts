@@ -121,7 +121,7 @@ export class StartExchange {
   async announce(address: string): Promise<void> {
     const { self } = this;
     if (self === null || self.term === 0) return;
-    await this.options.ask(address, { type: 'start', ...self }, answerTimeoutMs.ownDisk);
+    await this.options.ask(address, { type: 'start', ...self }, answerTimeoutMs.lostDisk);
   }
 
   /** This node. Null until its disk has been read. */
