@@ -48,8 +48,8 @@ export interface CommonOptions {
   readonly limits?: Partial<StateMachineLimits>;
   /**
    * How long a request waits for a leader, with all its tries, in milliseconds, from 0 to 2^31 - 1.
-   * Default 5,000, or 12.5 times a longer `electionTimeoutMs`. In an app, a value that you give also
-   * limits the wait behind other commands.
+   * Default 5,000, or 12.5 times a longer `electionTimeoutMs`. In an app, a value that you give
+   * also limits the wait behind other commands.
    */
   readonly timeoutMs?: number;
   /**

@@ -29,7 +29,7 @@ export function nodeDialer({ cluster, tls }: Pick<ConnectOptions, 'cluster' | 't
 /** The limits of `ConnectionOptions` for nodes and the command line. */
 export const nodeTimeouts = { connectTimeoutMs: 1500, pingMs: 2000 } as const;
 
-/** For a connection to another node, which may be far away: TCP, TLS and HTTP take a round trip each. */
+/** Another node may be far away, and TCP, TLS and the WebSocket take a round trip each. */
 export const peerConnectTimeoutMs = 3000;
 
 /** Connects to the node at `host:port`. Rejects with ConnectionLost. */

@@ -1,4 +1,4 @@
-/** Kills the leaders of a fast cluster of 0.7 and of one of this version in turn. Prints the times. */
+/** Prints how long fast clusters of 0.7 and of this version take to replace a killed leader. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, expect, it } from 'vitest';
 import { clusterReport } from '../../adapters/cli/status.js';
