@@ -42,9 +42,14 @@ export interface ClockOptions {
 /** The minimum and the jitter, or one number for both. */
 export type ElectionTimeout = number | NonNullable<ClockOptions['electionTimeoutMs']>;
 
-/** `Ms` is inferred from a call, so `Parameters<typeof clock>` has only the object form. */
+/**
+ * In a call, `Ms` is `number`. In `Parameters<typeof clock>` it is unknown, so that type has only
+ * the object form, whose fields programs read.
+ */
 type ClockArgument<Ms> = Omit<ClockOptions, 'electionTimeoutMs'> & {
-  readonly electionTimeoutMs?: Exclude<ElectionTimeout, number> | (Ms extends number ? Ms : never);
+  readonly electionTimeoutMs?: Ms extends number
+    ? ElectionTimeout
+    : Exclude<ElectionTimeout, number>;
 };
 
 export const defaultElectionTimeoutMs = 400;
@@ -74,7 +79,7 @@ export const defaultHeartbeatMs = 75;
  * loop(core, { ...others, clock: slow }).subscribe();
  * ```
  */
-export function clock<Ms = never>(
+export function clock<Ms = number>(
   options: ClockArgument<Ms> = {},
 ): OperatorFunction<ClockAction, ClockInput> {
   const settings = settingsOf(options);

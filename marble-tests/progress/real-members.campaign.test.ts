@@ -31,7 +31,7 @@ describe.each(situations)('a cluster with %s', { timeout: 400_000 }, (_, conditi
     await newcomer.run.waitForOutput(/listens/);
     await cluster.command(near, 'add', newcomer.id, newAddress, '--timeout', '120');
     await cluster.write(newcomer);
-    expect((await cluster.status(newcomer))?.snapshot).toBeGreaterThan(0);
+    expect(newcomer.run.output).toContain("installed the leader's snapshot");
     await cluster.command(near, 'transfer', newcomer.id, '--timeout', '60');
     await expect.poll(() => cluster.status(newcomer), poll).toMatchObject({ role: 'leader' });
 

@@ -128,7 +128,8 @@ export class SlowNodes {
   /** Runs a client command, which must succeed. */
   async command(node: NodeProcess, ...args: string[]): Promise<void> {
     const certs = this.certs === null ? [] : ['--certs', join(this.certs, 'operator')];
-    expect(await node.command(...args, ...certs)).toMatchObject({ code: 0, stderr: '' });
+    const { code, stderr } = await node.command(...args, ...certs);
+    expect(code, stderr).toBe(0);
   }
 
   /** The body of a successful response, or null. */

@@ -138,7 +138,8 @@ export class MembershipChanger {
   }
 
   private async run(change: Change): Promise<void> {
-    const { id, leader$, timing, timeoutMs = timing?.scaled(8000) ?? 8000 } = this.options;
+    const { id, leader$, timing } = this.options;
+    const { timeoutMs = timing?.scaled(8000) ?? 8000 } = this.options;
     this.deadline = performance.now() + timeoutMs;
     const lost$ = new ReplaySubject<never>(1);
     this.lost$ = lost$;
