@@ -19,13 +19,13 @@ const poll = { timeout: 150_000, interval: 200 };
 
 describe.each(situations)('a cluster with %s', { timeout: 400_000 }, (_, conditions) => {
   it('adds a node that gets a snapshot, transfers to it, and outlasts its stop', async () => {
-    const cluster = await SlowNodes.launch(conditions);
+    const flags = ['--snapshot-every', '2', ...(conditions.flags ?? [])];
+    const cluster = await SlowNodes.launch({ ...conditions, flags });
     const { newcomer, newAddress } = cluster;
     const near = cluster.otherThan(newcomer);
     await cluster.write(near);
     // Behind a snapshot, a leader keeps 16 MiB of entries.
     await Promise.all(Array.from({ length: 20 }, () => cluster.write(near, new Uint8Array(1e6))));
-    for (const node of cluster.voters) await cluster.command(node, 'snapshot');
 
     cluster.launch(newcomer);
     await newcomer.run.waitForOutput(/listens/);

@@ -1,6 +1,6 @@
 /** Changes the members and the leader of a cluster that an operator manages. */
 import type { Observable } from 'rxjs';
-import { merge } from 'rxjs';
+import { filter, firstValueFrom, merge, takeUntil, timer } from 'rxjs';
 import type { NodeId } from '../../../lib/position.js';
 import { ChangeRefused, Refused } from '../../errors.js';
 import type { MembershipChange, NodeAnswer, NodeRequest } from '../protocol.js';
@@ -12,6 +12,9 @@ import { Barriers, promoteNonVoters } from './rejoin.js';
 
 export type AdministrationRequest =
   MembershipChange | Extract<NodeRequest, { type: 'transfer' | 'barrier' }>;
+
+/** How long a deposed leader waits for the outcome of the election that its transfer has begun. */
+const successorMs = 3000;
 
 export class Administration {
   private readonly membership: MembershipChanger;
@@ -68,6 +71,9 @@ export class Administration {
       return { type: 'membersChanged' };
     } catch (error) {
       if (!(error instanceof Refused) || error.reason === 'transferring') throw error;
+      if (error.reason === 'transferTimedOut' && (await this.isSucceededBy(to))) {
+        return { type: 'membersChanged' };
+      }
       const noVoter =
         to === null
           ? 'the cluster has no other voter that may lead'
@@ -77,6 +83,17 @@ export class Administration {
         error.reason === 'noTarget' ? noVoter : `${late} must run, and have the newest entries`;
       return { type: 'changeRefused', reason: 'notTransferred', text };
     }
+  }
+
+  /** A takeover takes two round trips, which can outlast the election timeout of this node. */
+  private async isSucceededBy(to: NodeId | null): Promise<boolean> {
+    const { id, tracker, timing, scheduler } = this.node;
+    const next$ = tracker.leader$.pipe(
+      filter((leader) => leader !== null),
+      takeUntil(timer(timing.scaled(successorMs), scheduler)),
+    );
+    const next = await firstValueFrom(next$, { defaultValue: id });
+    return next !== id && next === (to ?? next);
   }
 
   private async change(change: MembershipChange): Promise<NodeAnswer> {
