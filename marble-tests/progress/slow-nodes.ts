@@ -21,6 +21,16 @@ export interface Conditions {
   readonly flags?: readonly string[];
 }
 
+/** For the work of an administrator. The last row needs the waits that the flag lengthens. */
+export const slowClusters: readonly (readonly [string, Conditions])[] = [
+  ['a round trip of 600 ms and TLS', { roundTripMs: 600, hasTls: true }],
+  ['syncs of 900 ms', { syncMs: 900 }],
+  [
+    'a round trip of 1.5 s, TLS and a longer election timeout',
+    { roundTripMs: 1500, hasTls: true, flags: ['--election-timeout-ms', '4000'] },
+  ],
+];
+
 const diskFaults = new URL('../chaos/disk-faults.mjs', import.meta.url).href;
 
 /** A packet of a long message. */

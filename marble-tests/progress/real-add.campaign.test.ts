@@ -1,0 +1,27 @@
+/** The waits between nodes are long enough for a node that joins a slow cluster. */
+import { afterEach, expect, it } from 'vitest';
+import { cleanUp } from '../cluster/cluster.js';
+import { slowClusters, SlowNodes } from './slow-nodes.js';
+
+afterEach(cleanUp);
+
+it.each(slowClusters)(
+  'a cluster with %s adds a node that needs a snapshot',
+  { timeout: 400_000 },
+  async (_, conditions) => {
+    const flags = ['--snapshot-every', '2', ...(conditions.flags ?? [])];
+    const cluster = await SlowNodes.launch({ ...conditions, flags });
+    const { newcomer, newAddress } = cluster;
+    const near = cluster.otherThan(newcomer);
+    await cluster.write(near);
+    // Behind a snapshot, a leader keeps 16 MiB of entries.
+    await Promise.all(Array.from({ length: 20 }, () => cluster.write(near, new Uint8Array(1e6))));
+
+    cluster.launch(newcomer);
+    await newcomer.run.waitForOutput(/listens/);
+    await cluster.command(near, 'add', newcomer.id, newAddress, '--timeout', '120');
+
+    await cluster.write(newcomer);
+    expect(newcomer.run.output).toContain("installed the leader's snapshot");
+  },
+);
