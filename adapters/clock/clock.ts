@@ -47,9 +47,8 @@ export type ElectionTimeout = number | NonNullable<ClockOptions['electionTimeout
  * the object form, whose fields programs read.
  */
 type ClockArgument<Ms> = Omit<ClockOptions, 'electionTimeoutMs'> & {
-  readonly electionTimeoutMs?: Ms extends number
-    ? ElectionTimeout
-    : Exclude<ElectionTimeout, number>;
+  readonly electionTimeoutMs?:
+    Exclude<ElectionTimeout, number> | (Ms extends number ? number : never);
 };
 
 export const defaultElectionTimeoutMs = 400;

@@ -16,7 +16,8 @@ export interface NodeView<S = unknown> {
   readonly id: NodeId;
   /** For all timers. */
   readonly scheduler: SchedulerLike;
-  readonly timing: Timing;
+  /** Default: the usual waits. */
+  readonly timing?: Timing;
   /** It has each input and action before a duty gets that. */
   readonly tracker: TrackedStatus;
   /** Each input, before the core gets it. */

@@ -90,7 +90,7 @@ export class Administration {
     const { id, tracker, timing, scheduler } = this.node;
     const next$ = tracker.leader$.pipe(
       filter((leader) => leader !== null),
-      takeUntil(timer(timing.scaled(successorMs), scheduler)),
+      takeUntil(timer(timing?.scaled(successorMs) ?? successorMs, scheduler)),
     );
     const next = await firstValueFrom(next$, { defaultValue: id });
     return next !== id && next === (to ?? next);

@@ -17,7 +17,7 @@ export interface PromotionOptions {
   readonly tracker: TrackedStatus;
   readonly limits?: Pick<MemberLimits, 'refusalOf'> | undefined;
   readonly scheduler?: SchedulerLike | undefined;
-  readonly timing?: Timing;
+  readonly timing?: Timing | undefined;
 }
 
 export type Readiness =
