@@ -1,8 +1,7 @@
 /** The timers and the waits of a node that follow from its option `electionTimeoutMs`. */
-import type { ClockOptions } from '../clock/clock.js';
+import type { ClockOptions, ElectionTimeout } from '../clock/clock.js';
 import { defaultElectionTimeoutMs, defaultHeartbeatMs, electionTimesOf } from '../clock/clock.js';
 import { maxDelayMs } from '../clock/turn-scheduler.js';
-import type { NodeOptions } from './options.js';
 
 export interface Timing extends Required<Pick<ClockOptions, 'electionTimeoutMs' | 'heartbeatMs'>> {
   /** Lengthens a wait that suits the default election timeout in proportion. Never shortens it. */
@@ -10,7 +9,10 @@ export interface Timing extends Required<Pick<ClockOptions, 'electionTimeoutMs' 
 }
 
 /** A node with a `clock` of its own keeps the default waits. Throws a ConfigError. */
-export function timingOf(options: Pick<NodeOptions, 'electionTimeoutMs' | 'clock'>): Timing {
+export function timingOf(options: {
+  readonly electionTimeoutMs?: ElectionTimeout | undefined;
+  readonly clock?: unknown;
+}): Timing {
   const electionTimeoutMs = electionTimesOf(options.clock ? undefined : options.electionTimeoutMs);
   const scale = electionTimeoutMs.minimum / defaultElectionTimeoutMs;
   return {
