@@ -108,9 +108,7 @@ export class VersionSwitch {
       this.activate((members && this.commonVersion(members)) ?? versions.oldest).pipe(
         tap(() => this.warnOfOldVersion(members)),
       );
-    const late$ = timer(node.timing?.scaled(answerMs) ?? answerMs, node.scheduler).pipe(
-      map(() => null),
-    );
+    const late$ = timer(answerMs, node.scheduler).pipe(map(() => null));
     return this.read().pipe(
       switchMap(() => race(node.askMembers(), late$)),
       switchMap(begin),

@@ -9,15 +9,12 @@ import type { Batch } from './operators/unloading.js';
 import type { LoggedCommand, LogItem } from './requests/command-log.js';
 import type { Inherited, StoredIndexes } from './state/log-indexes.js';
 import type { TrackedStatus } from './status.js';
-import type { Timing } from './timing.js';
 
 /** `S` is the reference to a snapshot that the log contains. */
 export interface NodeView<S = unknown> {
   readonly id: NodeId;
   /** For all timers. */
   readonly scheduler: SchedulerLike;
-  /** Default: the usual waits. */
-  readonly timing?: Timing;
   /** It has each input and action before a duty gets that. */
   readonly tracker: TrackedStatus;
   /** Each input, before the core gets it. */

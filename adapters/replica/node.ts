@@ -84,7 +84,8 @@ export function buildNode<S>(
     action$: action$.asObservable(),
   };
   const { limits } = node;
-  const administration = Administration && new Administration(node, options.identity !== undefined);
+  const administration =
+    Administration && new Administration(node, options.identity !== undefined, parts.timing);
   const own = options.machine.start(node);
   const started = limits?.serve(own, node) ?? own;
   const service = filed?.serve(started, () => core.node.log) ?? started;
@@ -160,7 +161,6 @@ function viewOf<S>(
     machine,
     initialVoters,
     scheduler,
-    timing: parts.timing,
     tracker,
     report: tracker,
     log,

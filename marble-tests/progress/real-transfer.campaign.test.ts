@@ -1,6 +1,6 @@
 /**
  * Transfers on slow clusters. On slow disks they need the flag: a target that is not patient yet
- * gives up before its first write is done.
+ * steps down before its first write is done.
  */
 import { afterEach, expect, it } from 'vitest';
 import { cleanUp } from '../cluster/cluster.js';

@@ -4,6 +4,7 @@ import { filter, firstValueFrom, merge, takeUntil, timer } from 'rxjs';
 import type { NodeId } from '../../../lib/position.js';
 import { ChangeRefused, Refused } from '../../errors.js';
 import type { MembershipChange, NodeAnswer, NodeRequest } from '../protocol.js';
+import type { Timing } from '../timing.js';
 import { checkMembership } from './membership-check.js';
 import { MembershipChanger } from './membership.js';
 import type { OwnView } from './own-view.js';
@@ -24,6 +25,7 @@ export class Administration {
   constructor(
     private readonly node: OwnView,
     hasPort: boolean,
+    private readonly timing: Timing,
   ) {
     const { id, tracker, log, machine, replicated, addresses, limits, scheduler } = node;
     const { config$, leader$, sender$ } = tracker;
@@ -34,10 +36,10 @@ export class Administration {
       sender$,
       stateMachine: log,
       scheduler,
-      timing: node.timing,
+      timing,
       askStatus: (address) => addresses.askStatus(address),
       limits,
-      readinessOf: (each) => readinessOf(each, node),
+      readinessOf: (each) => readinessOf(each, { ...node, timing }),
       needsAnswer: hasPort,
       logFormat: () => machine.format.active,
       addresses: () => replicated.addresses,
@@ -54,8 +56,8 @@ export class Administration {
 
   /** Reports when this node is not a member, and on the leader promotes the non-voters. */
   duty(): Observable<never> {
-    const { node, membership } = this;
-    return merge(checkMembership(node), promoteNonVoters({ ...node, membership }));
+    const { node, membership, timing } = this;
+    return merge(checkMembership(node), promoteNonVoters({ ...node, membership, timing }));
   }
 
   /** On the leader. Rejects as the state machine does. */
@@ -87,10 +89,10 @@ export class Administration {
 
   /** A takeover takes two round trips, which can outlast the election timeout of this node. */
   private async isSucceededBy(to: NodeId | null): Promise<boolean> {
-    const { id, tracker, timing, scheduler } = this.node;
+    const { id, tracker, scheduler } = this.node;
     const next$ = tracker.leader$.pipe(
       filter((leader) => leader !== null),
-      takeUntil(timer(timing?.scaled(successorMs) ?? successorMs, scheduler)),
+      takeUntil(timer(this.timing.scaled(successorMs), scheduler)),
     );
     const next = await firstValueFrom(next$, { defaultValue: id });
     return next !== id && next === (to ?? next);

@@ -17,7 +17,7 @@ export interface PromotionOptions {
   readonly tracker: TrackedStatus;
   readonly limits?: Pick<MemberLimits, 'refusalOf'> | undefined;
   readonly scheduler?: SchedulerLike | undefined;
-  readonly timing?: Timing | undefined;
+  readonly timing?: Timing;
 }
 
 export type Readiness =
