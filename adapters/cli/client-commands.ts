@@ -1,7 +1,7 @@
 /** Options and requests that the client commands share. */
 import { ClusterClient } from '../replica/cluster-client.js';
 import type { Dialer } from '../rpc/connection.js';
-import { nodeDialer, nodeTimeouts } from '../rpc/node-connection.js';
+import { distantConnectMs, nodeDialer, nodeTimeouts } from '../rpc/node-connection.js';
 import type { DialTls } from '../network/websocket/options.js';
 import { Certificates } from '../server/security/certificates.js';
 import { validateAddress } from '../server/listen.js';
@@ -109,7 +109,7 @@ export function withCluster<T>(
   options: ClientOptions,
   ask: (cluster: ClusterClient) => Promise<T>,
 ): Promise<T> {
-  const settings = { ...nodeTimeouts, dialer: nodeDialer(options), ...options, isOneRound: true };
+  const settings = { ...nodeTimeouts, distantConnectMs, dialer: nodeDialer(options), ...options, isOneRound: true };
   const cluster = new ClusterClient(options.nodes, settings);
   return ask(cluster).finally(() => cluster.close());
 }

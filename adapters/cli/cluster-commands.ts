@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import { validateNodeId } from '../../lib/cluster-config.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
+import { distantConnectMs } from '../rpc/node-connection.js';
 import type { Failure } from '../rpc/protocol.js';
 import { isFailure } from '../rpc/protocol.js';
 import { validateNodeAddress } from '../server/listen.js';
@@ -41,7 +42,7 @@ export function addClusterCommands(program: Command): void {
       if (id !== undefined) refuse(validateNodeId(id));
       await ask({ type: 'transfer', to: id ?? null }, flags, 'another node to take over');
       if (id !== undefined || process.exitCode !== 0) return;
-      const { leader } = await clusterReport(flags.nodes, 500, tlsOf(flags));
+      const { leader } = await clusterReport(flags.nodes, distantConnectMs, tlsOf(flags), 500);
       process.stderr.write(`${stripControlChars(leader ?? 'another node')} leads\n`);
     });
   client(
@@ -55,7 +56,7 @@ export function addClusterCommands(program: Command): void {
     const endWait = announceWait(
       `Waiting up to ${flags.timeout} s for the snapshots to be on disk.`,
     );
-    const { nodes } = await clusterReport(flags.nodes, Math.min(timeoutMs, 1500), tls);
+    const { nodes } = await clusterReport(flags.nodes, Math.min(timeoutMs, distantConnectMs), tls);
     const lines = await Promise.all(
       nodes.map(async ({ id, address }) => {
         const snapshot: NodeRequest = { type: 'snapshot' };

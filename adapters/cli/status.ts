@@ -2,14 +2,14 @@
 import { defer, fromEvent, lastValueFrom, merge, repeat, takeUntil, tap } from 'rxjs';
 import type { NodeId } from '../../lib/position.js';
 import type { DialTls } from '../network/websocket/options.js';
-import { isAccessFault } from '../rpc/node-connection.js';
-import { askStatus } from '../server/ask-node.js';
+import { distantConnectMs, isAccessFault } from '../rpc/node-connection.js';
 import type { PendingWork } from '../replica/node-status.js';
 import type { NodeStatus } from '../replica/protocol.js';
 import type { MemberLimit } from '../replica/state/budget.js';
 import { paintFor, stripControlChars, table, wrapped } from '../codec/text.js';
 import { limitText, unevenLimit } from '../server/monitoring/lowest-limit.js';
 import { isSameProcess } from '../server/monitoring/safety.js';
+import { Survey } from '../server/monitoring/survey.js';
 import { isUnsafe, newestOf, verdictOf } from '../server/monitoring/verdict.js';
 import type { ClientFlags } from './client-commands.js';
 import { tlsOf } from './client-commands.js';
@@ -68,7 +68,8 @@ export async function status(flags: StatusFlags): Promise<void> {
   const { stdout } = process;
   const isScreen = watch === true && stdout.isTTY;
   const endWait = announceWait('Waiting for the nodes to answer.');
-  const report$ = defer(() => clusterReport(nodes, Math.min(timeout * 1000, 1500), tls)).pipe(
+  const timeoutMs = Math.min(timeout * 1000, distantConnectMs);
+  const report$ = defer(() => clusterReport(nodes, timeoutMs, tls)).pipe(
     tap((report) => {
       endWait();
       const text = json
@@ -93,31 +94,29 @@ function onScreen(text: string): string {
   return `\u001b[H${text.replaceAll('\n', '\u001b[K\n')}\u001b[J`;
 }
 
-/** Asks these nodes, and then all members that they report. Never rejects. */
+/**
+ * Asks these nodes, and then all members that they report. Never rejects. It waits `waitMs` for a
+ * hung node, and up to `timeoutMs` for a distant one: see `Survey`.
+ */
 export async function clusterReport(
   addresses: readonly string[],
-  timeoutMs = 1500,
+  timeoutMs = distantConnectMs,
   tls?: DialTls,
+  waitMs = 1500,
 ): Promise<ClusterReport> {
-  const asked = new Map<string, NodeStatus | Error>();
-  const ask = async (some: readonly string[]): Promise<void> => {
-    await Promise.all(
-      some.map(async (address) =>
-        asked.set(address, await askStatus(address, timeoutMs, undefined, tls)),
-      ),
-    );
-  };
-  await ask([...new Set(addresses)]);
+  const survey = new Survey({ waitMs, limitMs: timeoutMs, tls });
+  const asked = survey.answers;
+  await survey.ask(addresses);
   const ids = new Map<string, NodeId>();
   for (const status of asked.values()) {
     if (status instanceof Error) continue;
     const members = Object.entries(status.members).slice(0, maxMembers);
     for (const [id, address] of members) ids.set(address, id);
   }
-  await ask([...ids.keys()].filter((address) => !asked.has(address)));
+  await survey.ask([...ids.keys()]);
   deleteAliases(asked, ids);
 
-  const statuses = [...asked.values()].flatMap((each) => (each instanceof Error ? [] : [each]));
+  const { statuses } = survey;
   const membershipOf = membershipIn(statuses);
   const nodes = [...asked].map(([address, status]): NodeReport => {
     if (status instanceof Error) {

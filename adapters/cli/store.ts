@@ -7,7 +7,7 @@ import { storeMethods } from '../key-value/methods.js';
 import type { Answer, Request } from '../key-value/protocol.js';
 import type { Entry, ListOptions } from '../key-value/typed-transactions.js';
 import { ClusterClient } from '../replica/cluster-client.js';
-import { nodeDialer, nodeTimeouts } from '../rpc/node-connection.js';
+import { distantConnectMs, nodeDialer, nodeTimeouts } from '../rpc/node-connection.js';
 import type { ClientFlags } from './client-commands.js';
 import { tlsOf, withClusterOf } from './client-commands.js';
 import { keyOf } from './input.js';
@@ -36,7 +36,7 @@ export async function withStore<T>(
   use: (store: JsonStore) => Promise<T>,
 ): Promise<T> {
   const dialer = nodeDialer({ tls: tlsOf(flags) });
-  const settings = { ...nodeTimeouts, dialer, timeoutMs: flags.timeout * 1000 };
+  const settings = { ...nodeTimeouts, distantConnectMs, dialer, timeoutMs: flags.timeout * 1000 };
   let cluster: ClusterClient | undefined;
   const transport: Transport = {
     scheduler: asyncScheduler,

@@ -85,6 +85,10 @@ const nodeStatus = v.object({
   nonVoters: v.array(v.string()),
   paused: v.optional(v.pipe(v.number(), v.minValue(0))),
   writeMs: v.optional(count),
+  /** The nodes from which it has received a message of Raft within an election timeout. */
+  activePeers: v.optional(v.array(v.string())),
+  /** How often it has stopped leading in the last minute, other than by a transfer. */
+  timesDeposed: v.optional(count),
   logFormat: v.optional(count),
   /** Only until a store is upgraded. On the leader: the members that are older, or silent. */
   upgradeAwaits: v.optional(v.array(v.string())),

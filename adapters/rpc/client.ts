@@ -49,6 +49,8 @@ export interface ClientSettings extends RpcClientOptions, Pick<ConnectionOptions
   readonly dialer: Dialer;
   /** Gives up when each node has failed once. Default false: tries until the timeout. */
   readonly isOneRound?: boolean;
+  /** Replaces `connectTimeoutMs` once that has run out, and if there is only one node. */
+  readonly distantConnectMs?: number;
 }
 
 /** A pending request. */
@@ -98,6 +100,7 @@ export class RpcClient<Request, Answer extends Typed> {
   /** Former connections, which still wait for answers. They get no new requests. */
   private readonly draining = new Set<SocketConnection<Request, Answer>>();
   readonly scheduler = currentScheduler();
+  private hasConnectTimedOut = false;
   private urlIndex = 0;
   private timer: Subscription | undefined;
   private search = Subscription.EMPTY;
@@ -337,13 +340,14 @@ export class RpcClient<Request, Answer extends Typed> {
   }
 
   private dial(url: string): SocketConnection<Request, Answer> {
-    const { dialer, connectTimeoutMs, pingMs } = this.settings;
+    const { dialer, connectTimeoutMs, pingMs, distantConnectMs = connectTimeoutMs } = this.settings;
+    const mayBeDistant = this.hasConnectTimedOut || this.urls.length === 1;
     const connection: SocketConnection<Request, Answer> = new SocketConnection(
       url,
       this.protocol,
       dialer,
       {
-        connectTimeoutMs,
+        connectTimeoutMs: mayBeDistant ? distantConnectMs : connectTimeoutMs,
         pingMs,
         scheduler: this.scheduler,
         // A search for the leader must not change the history of the connection in use.
@@ -353,6 +357,7 @@ export class RpcClient<Request, Answer extends Typed> {
           (this.urls.length === 1 && pingMs === undefined) ||
           [...this.calls].some((call) => call.connection === connection && call.retries?.isPatient),
         onEnd: () => {
+          this.hasConnectTimedOut ||= connection.ending === 'silent' && connection.requests.isHeld;
           this.leave(connection);
           this.draining.delete(connection);
         },

@@ -32,6 +32,12 @@ export const nodeTimeouts = { connectTimeoutMs: 1500, pingMs: 2000 } as const;
 /** Another node may be far away, and TCP, TLS and the WebSocket take a round trip each. */
 export const peerConnectTimeoutMs = 3000;
 
+/**
+ * The command line waits so long for a connection if no node is known to be nearer. TCP, TLS and
+ * the WebSocket take a round trip each.
+ */
+export const distantConnectMs = 2500;
+
 /** Connects to the node at `host:port`. Rejects with ConnectionLost. */
 export function connect<Request, Answer extends Typed>(
   address: string,

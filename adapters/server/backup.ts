@@ -18,7 +18,7 @@ import type { Pieces } from '../replica/machine.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
 import type { Connection } from '../rpc/connection.js';
-import { connect } from '../rpc/node-connection.js';
+import { connect, distantConnectMs } from '../rpc/node-connection.js';
 import type { Failure } from '../rpc/protocol.js';
 import { isFailure } from '../rpc/protocol.js';
 import type { Write } from './output-file.js';
@@ -69,7 +69,6 @@ export async function receiveBackup(
   timeoutMs: number,
   tls?: DialTls,
 ): Promise<BackupHead> {
-  const dial = { connectTimeoutMs: Math.min(1500, timeoutMs), tls };
   const remaining = [nodes].flat();
   const failures: string[] = [];
   const failed = (): Error =>
@@ -84,7 +83,10 @@ export async function receiveBackup(
       writes.done += 1;
     };
     try {
-      const connection = await connect(address, nodeProtocol(), dial);
+      // A hung first node costs little time.
+      const isFirstOfMany = failures.length === 0 && remaining.length > 0;
+      const connectTimeoutMs = Math.min(isFirstOfMany ? 1500 : distantConnectMs, timeoutMs);
+      const connection = await connect(address, nodeProtocol(), { connectTimeoutMs, tls });
       return await copyState(connection, counted, timeoutMs).finally(() => connection.close());
     } catch (error) {
       if (writes.done < writes.begun) throw error;

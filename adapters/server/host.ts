@@ -43,6 +43,7 @@ import { listen, parseAddress } from './listen.js';
 import type { DiskSpace } from './monitoring/disk-space.js';
 import { diskSpace$, diskWarning } from './monitoring/disk-space.js';
 import { NodeMetrics } from './monitoring/metrics.js';
+import { PeerActivity } from './monitoring/peer-activity.js';
 import { Security } from './security/security.js';
 import type { HostOptions } from './options.js';
 import { OtherNodes } from './other-nodes.js';
@@ -74,6 +75,7 @@ export class HostedNode implements StartedNode {
   readonly frame$: Observable<string>;
   readonly ended: Promise<void>;
   private readonly addresses: AddressBook;
+  private readonly activity: PeerActivity;
   private disk: DiskSpace | undefined;
   private readonly notices: Notices;
   private readonly slowReads: SlowReads;
@@ -123,6 +125,7 @@ export class HostedNode implements StartedNode {
     ));
     const { tls } = this.security;
     const others = (this.others = new OtherNodes(options, tls, node, addresses, contacts));
+    this.activity = new PeerActivity({ scaled: node.timing.scaled, now: () => performance.now() });
     const report = (): StatusReport => node.report();
     const { procedures } = options;
     const feed = new DashboardFeed({
@@ -162,6 +165,7 @@ export class HostedNode implements StartedNode {
     const duties: Duty<SnapshotFile>[] = [
       observedBy(metrics),
       observedBy<SnapshotFile>(feed),
+      observedBy<SnapshotFile>(this.activity),
       this.guard.watch,
       this.guard.endIfSuperseded,
       (view) => notices.reportEvents(view),
@@ -340,6 +344,7 @@ export class HostedNode implements StartedNode {
       notice,
       paused,
       writeMs,
+      ...this.activity.report(this.node.tracker.health.unreachable),
       ...(history && { history }),
       ...(archive && { archive }),
     };

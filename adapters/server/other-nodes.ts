@@ -1,5 +1,4 @@
 /** How a node finds the other nodes, and asks them outside of the Raft protocol. */
-import { firstValueFrom, map, race, timer } from 'rxjs';
 import { isMember } from '../../lib/cluster-config.js';
 import type { NodeId } from '../../lib/position.js';
 import type { AddressBook } from '../replica/duties/address-book.js';
@@ -14,13 +13,17 @@ import {
 } from '../rpc/node-connection.js';
 import type { Failure } from '../rpc/protocol.js';
 import { askNode, askStatus } from './ask-node.js';
+import { Survey } from './monitoring/survey.js';
 import { verdictOf } from './monitoring/verdict.js';
 import type { Security } from './security/security.js';
 import type { Connection } from '../rpc/connection.js';
 import type { HostOptions } from './options.js';
 
-/** Members that need longer count as unreachable: many probes wait only a second for a reply. */
+/** A verdict waits so long for a hung member: many probes wait only a second for a reply. */
 const verdictTimeoutMs = 800;
+
+/** A connection with TLS takes three round trips, so each may take almost a second. */
+const statusTimeoutMs = 3000;
 
 /** Any client can send addresses. */
 const maxContacts = 100;
@@ -129,8 +132,13 @@ export class OtherNodes {
     return answer;
   }
 
+  /** The longest wait for a connection to another node, and then for its status. */
+  get statusTimeoutMs(): number {
+    return this.node.timing.scaled(statusTimeoutMs);
+  }
+
   async statusAt(address: string): Promise<NodeStatus | null> {
-    const status = await askStatus(address, 1500, this.cluster, this.tls?.dial());
+    const status = await askStatus(address, this.statusTimeoutMs, this.cluster, this.tls?.dial());
     return status instanceof Error ? null : status;
   }
 
@@ -141,10 +149,14 @@ export class OtherNodes {
   private async askMembers(): Promise<string> {
     const own = this.node.status();
     const others = Object.entries(own.members).filter(([id]) => id !== own.id);
-    const late$ = timer(verdictTimeoutMs).pipe(map(() => null));
-    const answers = await Promise.all(
-      others.map(([, address]) => firstValueFrom(race(this.statusAt(address), late$))),
-    );
-    return verdictOf([own, ...answers.filter((each) => each !== null)]);
+    const survey = new Survey({
+      waitMs: this.node.timing.scaled(verdictTimeoutMs),
+      limitMs: this.statusTimeoutMs,
+      own: () => this.node.status(),
+      cluster: this.cluster,
+      tls: this.tls?.dial(),
+    });
+    await survey.ask(others.map(([, address]) => address));
+    return verdictOf(survey.statuses);
   }
 }

@@ -54,10 +54,10 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
         ? new Promise((resolve) => node.requests.answer(request, false, resolve, who))
         : host.answer(request, who),
   };
+  const framesFrom = (to: NodeId, request?: DashboardRequest): Observable<string> =>
+    framesOf(others.addressOf(to), tls?.dial(to), others.statusTimeoutMs, request);
   const askMember = (to: NodeId, request: DashboardRequest): Observable<string> =>
-    Object.hasOwn(node.status().members, to)
-      ? framesOf(others.addressOf(to), tls?.dial(to), request)
-      : EMPTY;
+    Object.hasOwn(node.status().members, to) ? framesFrom(to, request) : EMPTY;
   const serving = merge(
     serveHttp(server, {
       ...access,
@@ -109,7 +109,7 @@ export function servePort(server: Server, host: Host, options: HostOptions): () 
     dashboardServer(server, {
       frame$: (to) => {
         if (to === null || to === id) return host.frame$;
-        return others.isKnown(to) ? framesOf(others.addressOf(to), tls?.dial(to)) : EMPTY;
+        return others.isKnown(to) ? framesFrom(to) : EMPTY;
       },
       refusePage: (headers) => refusePage(headers, access),
       identify,

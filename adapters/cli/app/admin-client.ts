@@ -9,7 +9,7 @@ import { AppError, codes, isUnavailable } from '../../app/wire/errors.js';
 import { randomId } from '../../app/wire/frames.js';
 import { errorMessage, NotApplied, OutcomeUnknown } from '../../errors.js';
 import type { DialTls } from '../../network/websocket/options.js';
-import { nodeTimeouts } from '../../rpc/node-connection.js';
+import { distantConnectMs, nodeTimeouts } from '../../rpc/node-connection.js';
 import type { ClientFlags } from '../client-commands.js';
 import { tlsOf } from '../client-commands.js';
 import { readAll } from '../input.js';
@@ -47,6 +47,8 @@ export class AdminClient {
   private readonly timeoutMs: number;
   private readonly lane = { requestId: randomId(), sequence: 0 };
   /** The first request fails at once if the cluster is down. Later ones wait for it to return. */
+  /** It grows once it has run out, because all nodes may be far away. */
+  private connectTimeoutMs: number = nodeTimeouts.connectTimeoutMs;
   private hasReached = false;
 
   /** Throws a ConfigError. */
@@ -122,7 +124,7 @@ export class AdminClient {
     const body = Buffer.from(JSON.stringify(request));
     const headers = { ...tls?.headers, expect: '100-continue', 'content-length': body.length };
     const timeout =
-      this.nodes.length > 1 ? Math.min(nodeTimeouts.connectTimeoutMs, limitMs) : limitMs;
+      this.nodes.length > 1 ? Math.min(this.connectTimeoutMs, limitMs) : limitMs;
     // An import of node:http would slow down the start of all commands: see `listen`.
     const name = tls ? 'node:https' : 'node:http';
     const http = (process.getBuiltinModule?.(name) ?? (await import(name))) as typeof Http;
@@ -135,6 +137,7 @@ export class AdminClient {
       });
       asking.on('timeout', () => {
         this.hasReached = true;
+        this.connectTimeoutMs = distantConnectMs;
         asking.destroy(new Error('no answer in time'));
       });
       asking.on('error', (error) =>

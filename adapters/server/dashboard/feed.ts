@@ -152,6 +152,8 @@ export class DashboardFeed {
       log: log ?? emptyLog,
       paused,
       writeMs,
+      activePeers: status.activePeers,
+      timesDeposed: status.timesDeposed,
       peers,
       load,
       notice,

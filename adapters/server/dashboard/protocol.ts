@@ -56,6 +56,8 @@ export interface StatusFrame {
   /** See `NodeStatus`. */
   readonly paused?: number | undefined;
   readonly writeMs?: number | undefined;
+  readonly activePeers?: readonly NodeId[] | undefined;
+  readonly timesDeposed?: number | undefined;
   readonly notice?: string | undefined;
   readonly history?: string | undefined;
   readonly health?: Health | undefined;

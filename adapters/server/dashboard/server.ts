@@ -110,13 +110,14 @@ function refuseApp(): Promise<PageAnswer> {
 export function framesOf(
   address: string | undefined,
   tls: DialTls | undefined,
+  handshakeTimeoutMs: number,
   request?: DashboardRequest,
 ): Observable<string> {
   if (address === undefined) return EMPTY;
   return new Observable((subscriber) => {
     const socket = openSocket(`${address}${dashboardPath}`, [dashboardProtocol], tls, {
       perMessageDeflate: false,
-      handshakeTimeout: 1500,
+      handshakeTimeout: handshakeTimeoutMs,
     });
     if (request) socket.on('open', () => socket.send(JSON.stringify(request)));
     socket.on('message', (data) => subscriber.next((data as Buffer).toString()));

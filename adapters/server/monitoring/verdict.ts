@@ -20,6 +20,8 @@ export interface NodeReport {
   readonly nonVoters: readonly NodeId[];
   readonly paused?: number | undefined;
   readonly writeMs?: number | undefined;
+  readonly activePeers?: readonly NodeId[] | undefined;
+  readonly timesDeposed?: number | undefined;
   readonly notice?: string | undefined;
   readonly health?: Health | undefined;
   readonly cluster?: string;
@@ -33,6 +35,14 @@ const maxPaused = 0.3;
 
 /** A node is slow if its disk takes longer for a write. */
 const maxWriteMs = 100;
+
+/**
+ * Leaders come and go if so many were deposed. A node counts only its own terms as a leader, so
+ * restarts add nothing.
+ */
+const manyDeposed = 3;
+
+const timeoutOption = '--election-timeout-ms (electionTimeoutMs)';
 
 /** The maximum number of nodes to name: a report can have any number. */
 const maxNamed = 5;
@@ -55,7 +65,8 @@ export function verdictOf(reports: readonly NodeReport[]): string {
   const byId = new Map(reports.map((report) => [report.id, report]));
   const leader = leaderOf(reports);
   const groups = newest.health?.joint ?? [newest.voters];
-  const [outage] = groups.flatMap((voters) => outageOf(voters, byId, leader) ?? []);
+  const unseen = unseenOf(newest, groups, byId, leader);
+  const [outage] = groups.flatMap((voters) => outageOf(voters, byId, unseen, leader) ?? []);
   if (outage !== undefined) return outage;
 
   const problems = problemsOf(newest, byId, leader);
@@ -65,11 +76,23 @@ export function verdictOf(reports: readonly NodeReport[]): string {
   // A voter that never leads still refuses its vote to candidates with shorter logs (§5.4.1).
   const passive = newest.voters.filter((id) => byId.get(id)?.health?.neverLeads);
   const sureSpare = spareOf((id) => !problems.has(id) && !passive.includes(id));
-  const sentences = new Set([...[...problems.values()].slice(0, maxNamed), ...notices]);
+  const seen = [...problems].flatMap(([id, text]) => (unseen.includes(id) ? [] : [text]));
+  const changes = leaderChangesOf(reports);
+  const sentences = new Set([...seen.slice(0, maxNamed), ...changes, ...notices]);
+  if (unseen.length > 0) {
+    const advice = 'if this lasts, check the network';
+    sentences.add(`The status of ${named(unseen)} does not arrive here: ${advice}.`);
+  }
   if (spare > 0 && sureSpare < spare) {
     sentences.add(`With priority never, ${named(passive)} can block an election: prefer 0.`);
   }
   if (groups.length > 1) sentences.add('A change of the voters is in progress.');
+  if (changes.length > 0 && spare > 0) {
+    return [...sentences, 'Writes may have to wait for elections.'].join(' ');
+  }
+  if (spare < 0 && spareOf((id) => !problems.has(id) || unseen.includes(id)) >= 0) {
+    return [...sentences, 'The cluster works, but too few nodes report to tell how safely.'].join(' ');
+  }
   if (sentences.size > 0) return [...sentences, outlook(spare, sureSpare)].join(' ');
   return spare > 0
     ? `Healthy: survives the loss of ${counted(spare, 'more node')}.`
@@ -98,14 +121,42 @@ function majorityOf(voters: readonly NodeId[]): number {
   return (voters.length >> 1) + 1;
 }
 
+/** The members without a report that take part in Raft: only the way to them is slow or broken. */
+function unseenOf(
+  { voters, nonVoters }: NodeReport,
+  groups: readonly (readonly NodeId[])[],
+  byId: ReportsById,
+  leader: NodeId | null,
+): NodeId[] {
+  const active = new Set([...byId.values()].flatMap(({ activePeers = [] }) => activePeers));
+  const silent = [...voters, ...nonVoters].filter((id) => !byId.has(id));
+  // A follower gets messages only from its leader, which would step down without a majority.
+  const isLed = leader !== null && silent.includes(leader) && active.has(leader);
+  const hasMajority = groups.every(
+    (group) => group.filter((id) => byId.has(id) || active.has(id)).length >= majorityOf(group),
+  );
+  return isLed && !hasMajority ? silent : silent.filter((id) => active.has(id));
+}
+
+/** The sentences about leaders that come and go, or none. */
+function leaderChangesOf(reports: readonly NodeReport[]): string[] {
+  const count = reports.reduce((sum, { timesDeposed = 0 }) => sum + timesDeposed, 0);
+  if (count < manyDeposed) return [];
+  return [
+    `Leaders come and go: ${count} were deposed recently.`,
+    `If links, disks or nodes are slow, raise ${timeoutOption}.`,
+  ];
+}
+
 /** The verdict if no majority of these voters follows a leader, or else null. */
 function outageOf(
   voters: readonly NodeId[],
   byId: ReportsById,
+  unseen: readonly NodeId[],
   leader: NodeId | null,
 ): string | null {
   const reports = [...byId.values()];
-  const silent = voters.filter((id) => !byId.has(id));
+  const silent = voters.filter((id) => !byId.has(id) && !unseen.includes(id));
   const answering = voters.length - silent.length;
   const needed = majorityOf(voters);
   const count = `${answering} of ${counted(voters.length, 'node')}`;
@@ -123,12 +174,31 @@ function outageOf(
     if (silent.length > 0) return `${text} Start ${named(silent)}. ${causes}`;
     return `${text} ${causes} If this lasts, see rxraft recover.`;
   }
-  const following = voters.filter((id) => id === leader || byId.get(id)?.leader === leader);
+  const following = voters.filter((id) => id === leader || byId.get(id)?.leader === leader || unseen.includes(id));
   if (leader === null || following.length < needed) {
-    const advice = 'If this lasts, check the network between them.';
-    return [`No leader: ${count} are electing one. ${advice}`, ...noticesOf(reports)].join(' ');
+    const causes = causesOfElections(voters, byId, silent);
+    return [`No leader: ${count} are electing one.`, ...causes, ...noticesOf(reports)].join(' ');
   }
   return null;
+}
+
+/** Why a majority that runs may have no leader, and what to do. */
+function causesOfElections(
+  voters: readonly NodeId[],
+  byId: ReportsById,
+  silent: readonly NodeId[],
+): string[] {
+  const changes = leaderChangesOf([...byId.values()]);
+  const slow = voters.flatMap((id) => {
+    const slowness = slownessOf(byId.get(id) ?? {});
+    return slowness === null ? [] : [`${id} ${slowness}.`];
+  });
+  if (slow.length === 0) return [...changes, 'If this lasts, check the network between them.'];
+  return [
+    ...slow.slice(0, maxNamed),
+    ...(silent.length > 0 ? [`Start ${named(silent)}.`] : []),
+    ...(changes.length > 0 ? changes : [`If you can't speed that up, raise ${timeoutOption}.`]),
+  ];
 }
 
 /** A sentence for each member that the cluster can't count on. */
@@ -177,6 +247,14 @@ function problemOf(
       ? 'leads, but does not answer here: if this lasts, check the network'
       : 'does not answer: start it';
   }
+  const cause = slownessOf(report) ?? blockerOf(report);
+  if (cause !== null) return cause;
+  if (report.health?.isLoading) return 'is loading its state';
+  return report.leader === leader ? null : `does not follow ${leader}: check the network`;
+}
+
+/** Why a node is slow, or null. */
+function slownessOf(report: Pick<NodeReport, 'paused' | 'writeMs'>): string | null {
   const { paused = 0, writeMs = 0 } = report;
   // First: a paused node also measures long writes.
   if (paused > maxPaused) {
@@ -185,10 +263,7 @@ function problemOf(
   if (writeMs > maxWriteMs) {
     return `is slow: its disk needs ${Number(writeMs.toPrecision(2))} ms for a write`;
   }
-  const blocker = blockerOf(report);
-  if (blocker !== null) return blocker;
-  if (report.health?.isLoading) return 'is loading its state';
-  return report.leader === leader ? null : `does not follow ${leader}: check the network`;
+  return null;
 }
 
 /** Why a node that answers takes no part in the cluster, or null. */

@@ -75,7 +75,7 @@ export function page(options: PageOptions): TemplateResult {
 
 /** They change several times a second, and a screen reader would repeat the verdict each time. */
 function withoutMeasurements(verdict: string): string {
-  return verdict.replace(/\d+ (ms|%)/g, '');
+  return verdict.replace(/\d+ (ms|%|were)/g, '');
 }
 
 function reportsOf({ run, moment, isPlaying }: LivePlayer, { nodes }: Model): NodeReport[] {
