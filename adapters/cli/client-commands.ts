@@ -109,7 +109,13 @@ export function withCluster<T>(
   options: ClientOptions,
   ask: (cluster: ClusterClient) => Promise<T>,
 ): Promise<T> {
-  const settings = { ...nodeTimeouts, distantConnectMs, dialer: nodeDialer(options), ...options, isOneRound: true };
+  const settings = {
+    ...nodeTimeouts,
+    distantConnectMs,
+    dialer: nodeDialer(options),
+    ...options,
+    isOneRound: true,
+  };
   const cluster = new ClusterClient(options.nodes, settings);
   return ask(cluster).finally(() => cluster.close());
 }

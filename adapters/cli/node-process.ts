@@ -1,9 +1,11 @@
 /** Runs a node as a process: signals stop it, and it reports events as lines or IPC messages. */
 import { fromEvent, merge, ReplaySubject, take } from 'rxjs';
+import { patienceAdvice, patienceText } from '../clock/patience-warning.js';
 import type { KeyValueEvent, KeyValueNodeOptions } from '../key-value/node.js';
 import { runNode } from '../key-value/node.js';
 import { timingOf } from '../replica/timing.js';
 import { describeEvent } from '../server/events.js';
+import { timeoutOption } from '../server/monitoring/verdict.js';
 import { stripControlChars } from '../codec/text.js';
 
 /** Time limit of a graceful stop. */
@@ -86,7 +88,8 @@ export function lineOf(event: KeyValueEvent, folder: string): string | null {
     case 'traceEnded':
       return `goes on without a trace or recording: can't write ${event.path} (${event.cause})`;
     case 'warning':
-      return `warns: ${event.text}`;
+      if (!event.text.endsWith(patienceAdvice)) return `warns: ${event.text}`;
+      return `${patienceText}: if this lasts, raise ${timeoutOption}`;
     default:
       return describeEvent(event, folder);
   }

@@ -7,11 +7,12 @@
  * passed, and if not, waits for the rest.
  */
 import type { OperatorFunction, SchedulerLike, Subscriber, Subscription } from 'rxjs';
-import { asyncScheduler, defer, Observable } from 'rxjs';
+import { asyncScheduler, defer, Observable, pipe } from 'rxjs';
 import type { ClockAction, Role } from '../../lib/action.js';
 import { ConfigError } from '../../lib/config.js';
 import type { ClockInput } from '../../lib/input.js';
 import { inBackground, stopAfterDiagram } from './diagram-end.js';
+import { patienceAdvice, warnOfPatience } from './patience-warning.js';
 import { currentScheduler, isInDiagram, maxDelayMs, turnScheduler } from './turn-scheduler.js';
 
 export interface ClockOptions {
@@ -63,7 +64,8 @@ export const defaultHeartbeatMs = 75;
  *
  * Each `setElectionTimeout` replaces the one before. The clock waits two turns of the event loop
  * before it emits, so that a queued heartbeat can still reset the timer. Completes when its actions
- * complete. Throws a ConfigError for invalid durations.
+ * complete. Warns once on the console when the node becomes patient, except in virtual time. Throws
+ * a ConfigError for invalid durations.
  *
  * @example
  * ```ts
@@ -82,10 +84,15 @@ export function clock<Ms = number>(
   options: ClockArgument<Ms> = {},
 ): OperatorFunction<ClockAction, ClockInput> {
   const settings = settingsOf(options);
-  if ((options.scheduler ?? turnScheduler) !== turnScheduler) return timeouts(settings);
+  const scheduler = options.scheduler ?? turnScheduler;
+  const warning = warnOfPatience(() => {
+    const isRealTime = scheduler === turnScheduler || scheduler === asyncScheduler;
+    if (isRealTime && !isInDiagram()) console.warn(`rxraft: a node ${patienceAdvice}`);
+  });
+  if (scheduler !== turnScheduler) return pipe(warning, timeouts(settings));
   return (action$) =>
     defer(() => {
-      if (!isInDiagram()) return action$.pipe(timeouts(settings));
+      if (!isInDiagram()) return action$.pipe(warning, timeouts(settings));
       // Timers in the background end with the diagram, so there is nothing else to stop.
       return action$.pipe(
         timeouts({ ...settings, scheduler: inBackground(asyncScheduler) }),

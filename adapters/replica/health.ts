@@ -29,7 +29,8 @@ export type Health = v.InferOutput<typeof healthSchema>;
 
 /**
  * A voter is behind if it lacks an entry that was committed this many heartbeats ago: 3 seconds by
- * default. A limit in entries would be too low under load, and too high without it.
+ * default, and longer with patience or a longer election timeout. A limit in entries would be too
+ * low under load, and too high without it.
  */
 export const maxLagHeartbeats = 40;
 
@@ -51,6 +52,7 @@ export class HealthTracker {
   /** Null unless this node leads. */
   private leaderTerm: Term | null = null;
   private heartbeats = 0;
+  private patience = 1;
   private refusals = 0;
   private followers = new Map<NodeId, Follower>();
   private readonly disconnected = new Set<NodeId>();
@@ -58,6 +60,7 @@ export class HealthTracker {
   constructor(
     private readonly id: NodeId,
     private readonly priority: Priority,
+    private readonly maxLag: number = maxLagHeartbeats,
   ) {}
 
   get unreachable(): NodeId[] {
@@ -80,6 +83,7 @@ export class HealthTracker {
     switch (action.type) {
       case 'setElectionTimeout':
         this.heartbeats += 1;
+        this.patience = action.patience ?? 1;
         return;
       case 'committed':
         this.commitIndex = action.commitIndex;
@@ -133,6 +137,6 @@ export class HealthTracker {
   private isBehind(id: NodeId): boolean {
     if (id === this.id) return this.refusals >= maxRefusals;
     const caughtUpAt = this.followers.get(id)?.caughtUpAt ?? -Infinity;
-    return this.leaderTerm !== null && this.heartbeats - caughtUpAt > maxLagHeartbeats;
+    return this.leaderTerm !== null && this.heartbeats - caughtUpAt > this.maxLag * this.patience;
   }
 }

@@ -89,7 +89,16 @@ export interface CommonOptions {
 /** The part of the status that a node does not know by itself. */
 export type NodeIdentity = Pick<
   NodeStatus,
-  'cluster' | 'address' | 'pid' | 'paused' | 'writeMs' | 'activePeers' | 'timesDeposed' | 'notice' | 'history' | 'archive'
+  | 'cluster'
+  | 'address'
+  | 'pid'
+  | 'paused'
+  | 'writeMs'
+  | 'activePeers'
+  | 'timesDeposed'
+  | 'notice'
+  | 'history'
+  | 'archive'
 >;
 
 /** The log, and the snapshots to which it refers. */

@@ -3,18 +3,20 @@
  * take minutes to open the store. Their requests wait here, and `start` then builds the node once.
  */
 import type { SchedulerLike } from 'rxjs';
-import { ReplaySubject } from 'rxjs';
+import { pipe, ReplaySubject } from 'rxjs';
 import { validateNodeId } from '../../lib/cluster-config.js';
 import { ConfigError, priorityOf } from '../../lib/config.js';
 import { ensure } from '../../lib/invariant.js';
 import type { LogIndex, NodeId } from '../../lib/position.js';
 import { nodeClock, nodeTime } from '../clock/node-time.js';
+import { patienceAdvice, patienceText, warnOfPatience } from '../clock/patience-warning.js';
 import { captureContext } from '../clock/start-context.js';
 import { promiseOf } from '../clock/virtual-time.js';
 import { maxDelayMs } from '../network/network.js';
 import type { Failure } from '../rpc/protocol.js';
 import type { Addresses } from './duties/address-book.js';
 import type { Extensions } from './extensions.js';
+import { maxLagHeartbeats } from './health.js';
 import type { NodeParts, StopMode } from './node-parts.js';
 import type { Members } from './formats.js';
 import type { RunningNode } from './node.js';
@@ -83,7 +85,11 @@ export class ReplicaNode {
     this.scheduler = scheduler;
     this.upkeep = upkeep;
     this.timeoutMs = timeoutMs;
-    const tracker = (this.tracker = new StatusTracker(id, priority));
+    const tracker = (this.tracker = new StatusTracker(
+      id,
+      priority,
+      timing.scaled(maxLagHeartbeats),
+    ));
     const { stop$ } = this;
     const recent = extensions.watches && new extensions.watches.RecentCommands();
     const replicated = new ReplicatedState(machine, recent);
@@ -109,10 +115,12 @@ export class ReplicaNode {
       connect,
       stop$,
       options: { ...options, scheduler: options.scheduler === null ? null : scheduler },
-      clock: nodeClock(
-        { ...timing, scheduler, timeoutMs },
-        () => stop$.next('halt'),
-        options.clock,
+      clock: pipe(
+        // A room has no option for its timeouts.
+        warnOfPatience(() =>
+          machine.warn(`${id} ${options.steering ? patienceText : patienceAdvice}`),
+        ),
+        nodeClock({ ...timing, scheduler, timeoutMs }, () => stop$.next('halt'), options.clock),
       ),
       commitAwaited$: requests.commitAwaited$,
     };

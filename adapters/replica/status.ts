@@ -113,6 +113,7 @@ export class StatusTracker {
   constructor(
     private readonly id: NodeId,
     priority: Priority = 1,
+    maxLagHeartbeats?: number,
   ) {
     this.current = {
       id,
@@ -127,7 +128,7 @@ export class StatusTracker {
       isRemoved: false,
       snapshotFault: null,
     };
-    this.health = new HealthTracker(id, priority);
+    this.health = new HealthTracker(id, priority, maxLagHeartbeats);
     this.status$ = new BehaviorSubject(this.current);
   }
 

@@ -46,9 +46,9 @@ export class AdminClient {
   private readonly tls: DialTls | undefined;
   private readonly timeoutMs: number;
   private readonly lane = { requestId: randomId(), sequence: 0 };
-  /** The first request fails at once if the cluster is down. Later ones wait for it to return. */
   /** It grows once it has run out, because all nodes may be far away. */
   private connectTimeoutMs: number = nodeTimeouts.connectTimeoutMs;
+  /** The first request fails at once if the cluster is down. Later ones wait for it to return. */
   private hasReached = false;
 
   /** Throws a ConfigError. */
@@ -123,8 +123,7 @@ export class AdminClient {
     const { tls } = this;
     const body = Buffer.from(JSON.stringify(request));
     const headers = { ...tls?.headers, expect: '100-continue', 'content-length': body.length };
-    const timeout =
-      this.nodes.length > 1 ? Math.min(this.connectTimeoutMs, limitMs) : limitMs;
+    const timeout = this.nodes.length > 1 ? Math.min(this.connectTimeoutMs, limitMs) : limitMs;
     // An import of node:http would slow down the start of all commands: see `listen`.
     const name = tls ? 'node:https' : 'node:http';
     const http = (process.getBuiltinModule?.(name) ?? (await import(name))) as typeof Http;

@@ -42,7 +42,7 @@ const maxWriteMs = 100;
  */
 const manyDeposed = 3;
 
-const timeoutOption = '--election-timeout-ms (electionTimeoutMs)';
+export const timeoutOption = '--election-timeout-ms (electionTimeoutMs)';
 
 /** The maximum number of nodes to name: a report can have any number. */
 const maxNamed = 5;
@@ -91,7 +91,9 @@ export function verdictOf(reports: readonly NodeReport[]): string {
     return [...sentences, 'Writes may have to wait for elections.'].join(' ');
   }
   if (spare < 0 && spareOf((id) => !problems.has(id) || unseen.includes(id)) >= 0) {
-    return [...sentences, 'The cluster works, but too few nodes report to tell how safely.'].join(' ');
+    return [...sentences, 'The cluster works, but too few nodes report to tell how safely.'].join(
+      ' ',
+    );
   }
   if (sentences.size > 0) return [...sentences, outlook(spare, sureSpare)].join(' ');
   return spare > 0
@@ -174,7 +176,9 @@ function outageOf(
     if (silent.length > 0) return `${text} Start ${named(silent)}. ${causes}`;
     return `${text} ${causes} If this lasts, see rxraft recover.`;
   }
-  const following = voters.filter((id) => id === leader || byId.get(id)?.leader === leader || unseen.includes(id));
+  const following = voters.filter(
+    (id) => id === leader || byId.get(id)?.leader === leader || unseen.includes(id),
+  );
   if (leader === null || following.length < needed) {
     const causes = causesOfElections(voters, byId, silent);
     return [`No leader: ${count} are electing one.`, ...causes, ...noticesOf(reports)].join(' ');
