@@ -17,6 +17,8 @@ export interface ClientFlags {
   readonly nodes: readonly string[];
   readonly timeout: number;
   readonly certs?: string;
+  /** Not a flag: the first node has just answered, so it is worth the wait for a distant node. */
+  readonly isFirstAlive?: boolean;
 }
 
 /** The certificates of `--certs`, and the token of `RXRAFT_TOKEN`. Throws a ConfigError. */
@@ -88,7 +90,12 @@ export function withClusterOf<T>(
   ask: (cluster: ClusterClient) => Promise<T>,
   waitReason = 'a leader and a majority of the nodes',
 ): Promise<T> {
-  const options = { nodes: flags.nodes, timeoutMs: flags.timeout * 1000, tls: tlsOf(flags) };
+  const options = {
+    nodes: flags.nodes,
+    timeoutMs: flags.timeout * 1000,
+    tls: tlsOf(flags),
+    ...(flags.isFirstAlive && { connectTimeoutMs: distantConnectMs }),
+  };
   const endWait = announceWait(`Waiting up to ${flags.timeout} s for ${waitReason}.`);
   return withCluster(options, ask).finally(endWait);
 }
@@ -98,6 +105,8 @@ export interface ClientOptions {
   readonly nodes: readonly string[];
   /** Time limit of the whole request. Default 10,000. */
   readonly timeoutMs?: number;
+  /** Default 1,500, and longer once that has run out. */
+  readonly connectTimeoutMs?: number;
   /** Default: the connection is not encrypted. */
   readonly tls?: DialTls | undefined;
   /** Default: `nodeDialer`. */

@@ -6,6 +6,7 @@ import * as v from 'valibot';
 import { errorMessage } from '../errors.js';
 import type { DialTls } from '../network/websocket/options.js';
 import { loginPath } from '../server/security/login.js';
+import { distantConnectMs } from '../rpc/node-connection.js';
 import type { ClientFlags } from './client-commands.js';
 import { client, tlsOf } from './client-commands.js';
 import { InputError, UsageError } from './input.js';
@@ -36,7 +37,9 @@ export function addLoginCommand(program: Command): void {
 async function firstLink({ nodes, timeout: seconds }: ClientFlags, tls: DialTls): Promise<string> {
   const failures: string[] = [];
   for (const address of nodes) {
-    const answer$ = linkOf(address, tls).pipe(timeout(Math.min(1500, seconds * 1000)));
+    const isFirstOfMany = failures.length === 0 && nodes.length > 1;
+    const limitMs = Math.min(isFirstOfMany ? 1500 : distantConnectMs, seconds * 1000);
+    const answer$ = linkOf(address, tls).pipe(timeout(limitMs));
     try {
       return await firstValueFrom(answer$);
     } catch (error) {

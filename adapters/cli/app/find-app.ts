@@ -61,7 +61,8 @@ export async function askIsApp(flags: RawFlags): Promise<boolean | Failure> {
   if (answer.type !== 'status') return isFailure(answer) && answer;
   // The command itself begins at this node, so that it does not wait for a frozen one again.
   const at = Math.max(flags.nodes.indexOf(answer.status.address), 0);
-  Object.assign(flags, { nodes: [...flags.nodes.slice(at), ...flags.nodes.slice(0, at)] });
+  const nodes = [...flags.nodes.slice(at), ...flags.nodes.slice(0, at)];
+  Object.assign(flags, { nodes, isFirstAlive: nodes[0] === answer.status.address });
   return answer.status.isApp === true;
 }
 
