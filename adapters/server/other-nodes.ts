@@ -22,9 +22,6 @@ import type { HostOptions } from './options.js';
 /** A verdict waits so long for a hung member: many probes wait only a second for a reply. */
 const verdictTimeoutMs = 800;
 
-/** A connection with TLS takes three round trips, so each may take almost a second. */
-const statusTimeoutMs = 3000;
-
 /** Any client can send addresses. */
 const maxContacts = 100;
 
@@ -134,7 +131,7 @@ export class OtherNodes {
 
   /** The longest wait for a connection to another node, and then for its status. */
   get statusTimeoutMs(): number {
-    return this.node.timing.scaled(statusTimeoutMs);
+    return this.node.timing.scaled(peerConnectTimeoutMs);
   }
 
   async statusAt(address: string): Promise<NodeStatus | null> {

@@ -64,7 +64,7 @@ export class Files {
   private readonly shared = new Folder();
   private readonly descriptors = new Map<number, Descriptor>();
   private nextDescriptor = firstDescriptor;
-  readonly maxCallMs: number;
+  maxCallMs: number;
   readonly volume: Volume;
 
   /** The synchronous functions of `node:fs`, without `Sync` in their names. */

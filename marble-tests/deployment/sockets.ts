@@ -17,6 +17,8 @@ export class Sockets {
   isCut: (from: Process, to: Process) => boolean = () => false;
   /** The speed of each connection in this direction. */
   bytesPerMs: (from: Process, to: Process) => number = () => Infinity;
+  /** The round trip between two processes, beyond the random latency. */
+  roundTripMs: (from: Process, to: Process) => number = () => 0;
   readonly names: Names;
   /** Called before bytes arrive at a node. It may change them, or end the connection. */
   onBytes: (to: Socket, bytes: Buffer) => void = () => undefined;
@@ -81,7 +83,13 @@ export class Sockets {
     const { host = '', port, lookup = this.names.lookup } = to;
     lookup(host, { all: true }, (error) => {
       if (error) client.fail(error.message);
-      else system.after(client.process, 0, () => this.accept(client, `${host}:${port}`));
+      else {
+        const key = `${host}:${port}`;
+        const server = this.servers.get(key)?.[1];
+        // The handshakes of TCP and TLS take a round trip each.
+        const handshakesMs = server ? 2 * this.roundTripMs(client.process, server) : 0;
+        system.after(client.process, handshakesMs, () => this.accept(client, key));
+      }
     });
     return client;
   }
@@ -181,6 +189,7 @@ class Socket extends Duplex {
     };
     packets.push(packet);
     const queuedMs = Math.max(0, this.idleAt - system.now);
-    system.after(peer.process, queuedMs + system.random.next() * maxLatencyMs, arrive);
+    const wayMs = queuedMs + network.roundTripMs(process, peer.process) / 2;
+    system.after(peer.process, wayMs + system.random.next() * maxLatencyMs, arrive);
   }
 }

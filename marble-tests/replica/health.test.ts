@@ -47,6 +47,21 @@ it.each<[string, number, (commit: number) => AppendEntriesReply | null, string]>
   expect(new Set(views.slice(2 * maxLagHeartbeats))).toEqual(new Set([behind]));
 });
 
+it.each([
+  ['patience', maxLagHeartbeats, { patience: 2 }],
+  ['a longer election timeout', 2 * maxLagHeartbeats, {}],
+])('with %s, a follower is behind only later', (_, maxLag, fields) => {
+  const health = new HealthTracker('a', 1, maxLag);
+  health.onAction({ type: 'configChanged', config, index: 1 });
+  health.onAction({ type: 'roleChanged', role: 'leader', currentTerm: 2, leaderId: 'a' });
+  health.onReply(reply(1));
+  const views = Array.from({ length: 3 * maxLagHeartbeats }, () => {
+    health.onAction({ type: 'setElectionTimeout', role: 'leader', ...fields });
+    return health.report(false).behind?.join();
+  });
+  expect(views.indexOf('b')).toBe(2 * maxLagHeartbeats);
+});
+
 it('a follower counts from its first acknowledgement until it needs a snapshot', () => {
   const health = tracker('leader');
   expect(health.report(false).behind).toEqual(['b']);

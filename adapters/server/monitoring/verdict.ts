@@ -65,7 +65,7 @@ export function verdictOf(reports: readonly NodeReport[]): string {
   const byId = new Map(reports.map((report) => [report.id, report]));
   const leader = leaderOf(reports);
   const groups = newest.health?.joint ?? [newest.voters];
-  const unseen = unseenOf(newest, groups, byId, leader);
+  const unseen = unseenOf(newest, byId, leader);
   const [outage] = groups.flatMap((voters) => outageOf(voters, byId, unseen, leader) ?? []);
   if (outage !== undefined) return outage;
 
@@ -126,7 +126,6 @@ function majorityOf(voters: readonly NodeId[]): number {
 /** The members without a report that take part in Raft: only the way to them is slow or broken. */
 function unseenOf(
   { voters, nonVoters }: NodeReport,
-  groups: readonly (readonly NodeId[])[],
   byId: ReportsById,
   leader: NodeId | null,
 ): NodeId[] {
@@ -134,10 +133,7 @@ function unseenOf(
   const silent = [...voters, ...nonVoters].filter((id) => !byId.has(id));
   // A follower gets messages only from its leader, which would step down without a majority.
   const isLed = leader !== null && silent.includes(leader) && active.has(leader);
-  const hasMajority = groups.every(
-    (group) => group.filter((id) => byId.has(id) || active.has(id)).length >= majorityOf(group),
-  );
-  return isLed && !hasMajority ? silent : silent.filter((id) => active.has(id));
+  return isLed ? silent : silent.filter((id) => active.has(id));
 }
 
 /** The sentences about leaders that come and go, or none. */

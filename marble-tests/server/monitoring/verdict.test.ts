@@ -216,6 +216,87 @@ describe('the verdict on a cluster', () => {
   });
 });
 
+describe('the verdict names the cause', () => {
+  const option = 'raise --election-timeout-ms (electionTimeoutMs).';
+  const disk = 'is slow: its disk needs 1500 ms for a write.';
+  const slow = { ...alone, writeMs: 1500 };
+  const deposed =
+    'Leaders come and go: 3 were deposed recently. ' +
+    `If links, disks or nodes are slow, ${option}`;
+  const unseen = (ids: string): string =>
+    `The status of ${ids} does not arrive here: if this lasts, check the network.`;
+  const few = 'The cluster works, but too few nodes report their health.';
+  const noLeader = 'No leader: 3 of 3 nodes are electing one.';
+  const twice = { timesDeposed: 2 };
+  const once = { timesDeposed: 1 };
+
+  it.each<[string, NodeReport[], string]>([
+    [
+      'slow disks without a leader',
+      cluster(3, { n1: slow, n2: slow, n3: alone }),
+      `${noLeader} n1 ${disk} n2 ${disk} If you can't speed that up, ${option}`,
+    ],
+    [
+      'a slow disk and a lost node',
+      cluster(3, { n1: alone, n2: slow, n3: null }),
+      `No leader: 2 of 3 nodes are electing one. n2 ${disk} Start n3. ` +
+        `If you can't speed that up, ${option}`,
+    ],
+    [
+      'two deposed leaders',
+      cluster(3, { n1: once, n2: once }),
+      'Healthy: survives the loss of 1 more node.',
+    ],
+    [
+      'three deposed leaders',
+      cluster(3, { n1: twice, n2: once }),
+      `${deposed} Writes may have to wait for elections.`,
+    ],
+    [
+      'three deposed leaders, and a lost node',
+      cluster(3, { n1: twice, n2: once, n3: null }),
+      `n3 does not answer: start it. ${deposed} ${works1}`,
+    ],
+    [
+      'three deposed leaders, and no new one',
+      cluster(3, { n1: { ...alone, ...twice }, n2: { ...alone, ...once }, n3: alone }),
+      `${noLeader} ${deposed} If this lasts, check the network between them.`,
+    ],
+    [
+      'a follower that only the leader reaches',
+      cluster(3, { n1: { activePeers: ['n2', 'n3'] }, n3: null }),
+      `${unseen('n3')} ${works1}`,
+    ],
+    [
+      'only a leader that has its followers',
+      cluster(3, { n1: { activePeers: ['n2', 'n3'] }, n2: null, n3: null }),
+      `${unseen('n2 and n3')} ${few}`,
+    ],
+    [
+      'only a leader that has one follower',
+      cluster(3, { n1: { activePeers: ['n2'] }, n2: null, n3: null }),
+      `n3 does not answer: start it. ${unseen('n2')} ${few}`,
+    ],
+    [
+      'only a follower that has its leader',
+      cluster(3, { n1: null, n2: { activePeers: ['n1'] }, n3: null }),
+      `${unseen('n1 and n3')} ${few}`,
+    ],
+    [
+      'only a leader that has lost its followers',
+      cluster(3, { n1: { activePeers: [] }, n2: null, n3: null }),
+      'No quorum: 1 of 3 nodes answers, 2 are needed. Start n2 or n3.',
+    ],
+    [
+      'only a follower that has lost its leader',
+      cluster(3, { n1: null, n2: { activePeers: [] }, n3: null }),
+      'No quorum: 1 of 3 nodes answers, 2 are needed. Start n1 or n3.',
+    ],
+  ])('%s', (_, reports, text) => {
+    expect(verdictOf(reports)).toBe(text);
+  });
+});
+
 describe('the headline of the dashboard is one sentence, and the detail has the others', () => {
   const electing = { role: 'candidate', leader: null } as const;
   const starting = { ...electing, term: 0, voters: [], notice: 'is starting' } as const;
