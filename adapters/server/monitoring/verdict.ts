@@ -91,9 +91,7 @@ export function verdictOf(reports: readonly NodeReport[]): string {
     return [...sentences, 'Writes may have to wait for elections.'].join(' ');
   }
   if (spare < 0 && spareOf((id) => !problems.has(id) || unseen.includes(id)) >= 0) {
-    return [...sentences, 'The cluster works, but too few nodes report their health.'].join(
-      ' ',
-    );
+    return [...sentences, 'The cluster works, but too few nodes report their health.'].join(' ');
   }
   if (sentences.size > 0) return [...sentences, outlook(spare, sureSpare)].join(' ');
   return spare > 0
