@@ -70,6 +70,7 @@ function preferBetter<C, S>(state: State<C, S>): void {
   const target = isNear ? best : bestTarget(state, distant);
   if (target === null) return;
   noteOffer(target);
+  target.wasPreferred = true;
   const heartbeats = isNear ? 0 : -heartbeatsToWait(state);
   state.transfer = { proposal: null, target: target.id, heartbeats, mustSendTimeoutNow: true };
 }

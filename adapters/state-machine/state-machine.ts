@@ -111,7 +111,8 @@ export interface StateMachine<State, Command, Result, Batch = readonly Command[]
   /**
    * Hands the leadership over to a voter, or to the one that is ready soonest if `target` is null.
    * Resolves with the next leader. Rejects with NotLeader or Refused. Until then `dispatch` and
-   * `changeConfig` reject with Refused, and no request that was accepted before is lost.
+   * `changeConfig` reject with Refused, and no request that was accepted before is lost. If a round
+   * trip takes about an election timeout, the target may still take over after a rejection.
    */
   readonly transferLeadership: (target: NodeId | null) => Promise<NodeId>;
   /** Resolves when the new cluster has a leader and has committed this configuration. */

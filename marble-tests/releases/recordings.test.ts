@@ -1,5 +1,5 @@
 /** What a `Recorder` of 0.7 or later has written is replayed to its end, with the same actions. */
-import { delayWhen, filter, ignoreElements, pipe, timer, VirtualTimeScheduler } from 'rxjs';
+import { delayWhen, filter, ignoreElements, timer, VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { replay } from '../../adapters/trace/replay.js';
 import { current, releasesWithStateCodec, type Version } from './versions.js';
@@ -23,7 +23,8 @@ const situations: Record<string, Situation> = {
 async function recordingsOf(version: Version, { oneWayMs, isLost }: Situation): Promise<string[]> {
   const { loop, raft } = await version.import<typeof import('rxraft')>('rxraft');
   const { clock } = await version.import<typeof import('rxraft/clock')>('rxraft/clock');
-  const { Recorder } = await version.import<typeof import('rxraft/trace')>('rxraft/trace');
+  const { Recorder } =
+    await version.import<typeof import('../../adapters/trace/index.js')>('rxraft/trace');
   const { memoryNetwork } =
     await version.import<typeof import('rxraft/network/memory')>('rxraft/network/memory');
   const { memoryStore } =
@@ -33,11 +34,13 @@ async function recordingsOf(version: Version, { oneWayMs, isLost }: Situation): 
   let seed = 12345;
   const random = (): number => (seed = (seed * 48271) % 2147483647) / 2147483647;
   const network = memoryNetwork({
-    link: (...ends) =>
-      pipe(
-        filter(() => isLost?.(now(), ends) !== true),
-        delayWhen(() => timer(oneWayMs(now()), scheduler)),
-      ),
+    link:
+      (...ends) =>
+      (packet$) =>
+        packet$.pipe(
+          filter(() => isLost?.(now(), ends) !== true),
+          delayWhen(() => timer(oneWayMs(now()), scheduler)),
+        ),
   });
   const initialVoters = ['a', 'b', 'c'];
   const files = initialVoters.map((id) => {

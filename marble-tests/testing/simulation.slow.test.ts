@@ -158,7 +158,7 @@ it('a run is the same if the core unloads each command that it has applied', asy
         }),
       );
   };
-  for (let seed = 1; seed <= 40; seed += 1) {
+  for (let seed = 1; seed <= 50; seed += 1) {
     const { digest } = await simulate({ seed, core: raft });
     expect(await simulate({ seed, core, shrinkRuns: 0 })).toMatchObject({ digest });
   }
