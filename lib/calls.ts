@@ -42,7 +42,7 @@ export class Peer {
   /** From the newest reply. A change means that the peer has restarted. */
   generation: NodeGeneration | null = null;
   priority = 1;
-  /** The leadership was offered to it in this term. Only subclasses of `Node` read this. */
+  /** The leadership was offered to it in this term. */
   wasPreferred = false;
   /** How often it was offered the leadership since it has last led. Outlasts a term. */
   offers = 0;

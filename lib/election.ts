@@ -18,6 +18,7 @@ import {
   giveUp,
   hasMinimumElapsed,
   noteSign,
+  noteTimeout,
   startLeading,
   startWait,
   waitForLeader,
@@ -26,7 +27,7 @@ import type { NodeId, Term } from './position.js';
 import { hasQuorum } from './quorum.js';
 import { hasLostQuorum, heartbeat, refuseReads } from './reads.js';
 import type { State } from './state.js';
-import { noteTakeover } from './takeover.js';
+import { noteLeader, noteTakeover } from './takeover.js';
 import { continueTransfer, endTransfer } from './transfer.js';
 
 /**
@@ -79,6 +80,7 @@ export function becomeFollower<C, S>(
 export function followLeader<C, S>(state: State<C, S>, from: NodeId, term: Term): void {
   if (term > state.currentTerm || state.role !== 'follower') becomeFollower(state, term, from);
   if (state.leaderId !== from) state.roleDue = true;
+  if (state.roleDue) noteLeader(state.peer(from));
   if (state.preVoting) endPreVote(state);
   state.leaderId = from;
   state.leaderAlive = true;
@@ -166,15 +168,16 @@ export function onTimedOut<C, S>(state: State<C, S>): void {
   state.leaderAlive = false;
   const hadLeader = state.leaderId !== null;
   state.timeoutsWithoutLeader = hadLeader ? 1 : state.timeoutsWithoutLeader + 1;
+  noteTimeout(state);
   giveUp(state);
-  if (state.removedAt !== null) loseLeader(state);
+  if (state.removedAt !== null && !state.isReplayOf07) loseLeader(state);
   if (mayCampaign(state)) campaign(state);
   startWait(state);
 }
 
 function campaign<C, S>(state: State<C, S>): void {
   // The vote request of a takeover still waits for the disk. A pre-vote instead would be refused.
-  if (state.isTransfer && state.campaignDue && !state.preVoting) return;
+  if (state.isTransfer && state.campaignDue && !state.preVoting && !state.isReplayOf07) return;
   if (state.priority > 0 || state.timeoutsWithoutLeader > skippedTimeouts) startPreVote(state);
   else loseLeader(state);
 }
@@ -279,7 +282,7 @@ export function onTimeoutNow<C, S>(state: State<C, S>, { from, term }: TimeoutNo
 }
 
 /** No message of a leader has arrived within the minimum election timeout. */
-export function onMinimumElapsed<C, S>(state: State<C, S>, minimums = 1): void {
+export function onMinimumElapsed<C, S>(state: State<C, S>, minimums?: number): void {
   if (state.role !== 'leader' && hasMinimumElapsed(state, minimums)) state.leaderAlive = false;
 }
 

@@ -22,8 +22,8 @@ export type ClockInput =
 
 /**
  * A follower's timer does not fire while it hears from its leader. So `clock` notes on the next
- * `minimumElapsed` how long that was. The property is not enumerable. Without it, a node remembers
- * signs of slowness for longer.
+ * `minimumElapsed` how long that was. The property is not enumerable. Without it, a node counts
+ * each call of its leader as a heartbeat, so under load it forgets signs of slowness sooner.
  */
 export interface ClockGap {
   /** The time since the clock's last input, in minimum election timeouts. */

@@ -148,11 +148,6 @@ export class Node<C = unknown, S = unknown> {
     return this.state.leaderId;
   }
 
-  /** 1, or 2, 4 or 8 while slow links or disks make the node wait that many times as long. */
-  get patience(): number {
-    return this.state.patience.factor;
-  }
-
   get commitIndex(): LogIndex {
     return this.state.commitIndex;
   }

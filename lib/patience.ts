@@ -16,12 +16,13 @@ import type { State } from './state.js';
 export interface Patience {
   /** The waits are this many times as long: 1, 2, 4 or 8. */
   factor: number;
-  maxFactor: number;
   /** The signs in a row, and the calm heartbeats after which the node forgets them. */
   signs: number;
   memory: number;
   /** The heartbeats since the node has last needed patience. */
   calm: number;
+  /** The calls since the last sign or minimum timeout. They stand in for a `ClockGap`. */
+  calls: number;
   /** The term and the pre-vote in which it has last given up. Null once that has led to a sign. */
   overdue: { readonly term: Term; readonly preVoteRound: number } | null;
   /** How often the timer still starts again when its minimum has elapsed. Then -1. */
@@ -40,10 +41,10 @@ export interface Patience {
 export function newPatience(): Patience {
   return {
     factor: 1,
-    maxFactor: 8,
     signs: 0,
     memory: 0,
     calm: 0,
+    calls: 0,
     overdue: null,
     restarts: 0,
     minimums: 0,
@@ -54,6 +55,7 @@ export function newPatience(): Patience {
   };
 }
 
+const maxFactor = 8;
 const signsToDouble = 3;
 const largeBytes = 16_384;
 
@@ -77,14 +79,13 @@ function pass(patience: Patience, heartbeats: number): void {
  * lasts ten seconds. If many `bytes` of commands were late it lasts a minute, because a client may
  * take that long to send them again.
  */
-export function noteSign({ patience }: { readonly patience: Patience }, bytes = 0): void {
-  if (patience.overdue === null) return;
+export function noteSign<C, S>({ patience, isReplayOf07 }: State<C, S>, bytes = 0): void {
+  if (patience.overdue === null || isReplayOf07) return;
   patience.overdue = null;
   patience.memory = bytes >= largeBytes ? calmHeartbeats : signHeartbeats;
-  patience.calm = 0;
+  patience.calm = patience.calls = 0;
   patience.signs = Math.min(patience.signs + 1, signsToDouble);
-  if (patience.signs === signsToDouble && patience.factor < patience.maxFactor)
-    patience.factor *= 2;
+  if (patience.signs === signsToDouble && patience.factor < maxFactor) patience.factor *= 2;
 }
 
 /** A wait that only a patient node sits out is no sign, but the node stays patient. */
@@ -101,9 +102,21 @@ export function giveUp<C, S>(state: State<C, S>): void {
   if (leader !== undefined) leader.overdueCall = { term, round: leaderRound + 1 };
 }
 
+/**
+ * A timeout without its `minimumElapsed` comes from a program, or from a clock that has no minimum.
+ * The node can't count time then, so it acts at once, and starts over.
+ */
+export function noteTimeout({ patience }: { readonly patience: Patience }): void {
+  if (patience.restarts < 0) return;
+  patience.factor = 1;
+  patience.signs = 0;
+}
+
 /** A call is late if it is the very next one. After a gap in the rounds, calls were lost. */
 export function noteCall<C, S>(state: State<C, S>, call: AppendEntriesCall<C>): void {
-  if (state.patience.overdue === null) return;
+  const { patience } = state;
+  if (patience.signs > 0 && call.round > state.leaderRound) patience.calls += 1;
+  if (patience.overdue === null) return;
   const overdue = state.peer(call.from)?.overdueCall;
   if (overdue?.term !== call.term || overdue.round !== call.round) return;
   noteSign(state, state.log.bytesOf(call.entries));
@@ -157,10 +170,12 @@ export function waitForLeader<C, S>(state: State<C, S>): void {
  * Handles `minimumElapsed`, and returns whether the node's own minimum, `factor` of the clock's, is
  * over. `minimums`: see `ClockGap`.
  */
-export function hasMinimumElapsed<C, S>(state: State<C, S>, minimums: number): boolean {
+export function hasMinimumElapsed<C, S>(state: State<C, S>, minimums?: number): boolean {
   const { patience } = state;
   if (patience.restarts < 0) return true;
-  pass(patience, minimums * minimumHeartbeats);
+  const calls = minimums === undefined && patience.factor === 1 ? patience.calls : 0;
+  pass(patience, (minimums ?? 1) * minimumHeartbeats + calls);
+  patience.calls = 0;
   if (state.persistedSequence < patience.timerSequence) patience.isWriteSlow = true;
   patience.minimums += 1;
   patience.restarts -= 1;

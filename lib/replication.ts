@@ -14,7 +14,6 @@ import { noteCall, noteSign } from './patience.js';
 import type { LogIndex, LogPosition } from './position.js';
 import { quorumRound } from './reads.js';
 import type { State } from './state.js';
-import { noteLeader } from './takeover.js';
 
 /** At most this many leaders of older terms get a reply in one turn. */
 const maxStaleLeaders = 64;
@@ -68,7 +67,6 @@ export function onAppendEntriesCall<C, S>(state: State<C, S>, call: AppendEntrie
   state.matchedIndex = Math.max(state.matchedIndex, established);
   state.commitIndex = Math.max(state.commitIndex, Math.min(call.commitIndex, established));
   if (entries.length === 0 || state.durableIndex >= established) state.acknowledgeDue = true;
-  noteLeader(state, state.peer(call.from));
 }
 
 /** "Reply false if term < currentTerm" (Figure 2). The reply contains the newer term. */

@@ -21,16 +21,14 @@ export function noteOffer(peer: Peer): void {
 
 /** The first vote request of a term shows the offer of another leader. */
 export function noteTakeover<C, S>(state: State<C, S>, call: RequestVoteCall): void {
-  if (!call.isTransfer || call.term <= state.currentTerm) return;
+  if (!call.isTransfer || call.term <= state.currentTerm || state.isReplayOf07) return;
   const peer = state.peer(call.from);
   if (peer !== undefined && state.transfer?.target !== peer.id) noteOffer(peer);
 }
 
-/** A leader that has committed an entry of its term has taken over. */
-export function noteLeader<C, S>(state: State<C, S>, leader: Peer | undefined): void {
-  if (leader === undefined || leader.offers === 0) return;
-  if (state.log.termAt(state.commitIndex) !== state.currentTerm) return;
-  leader.offers = leader.offerWait = 0;
+/** A node that leads can win, so its failures are forgotten. */
+export function noteLeader(leader: Peer | undefined): void {
+  if (leader !== undefined) leader.offers = leader.offerWait = 0;
 }
 
 /**

@@ -69,7 +69,8 @@ function preferBetter<C, S>(state: State<C, S>): void {
   const isNear = best !== null && best.priority > state.priority && isReady(state, best);
   const target = isNear ? best : bestTarget(state, distant);
   if (target === null) return;
-  noteOffer(target);
+  if (!state.isReplayOf07) noteOffer(target);
+  else if (!isNear || target.wasPreferred) return;
   target.wasPreferred = true;
   const heartbeats = isNear ? 0 : -heartbeatsToWait(state);
   state.transfer = { proposal: null, target: target.id, heartbeats, mustSendTimeoutNow: true };

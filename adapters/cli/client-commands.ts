@@ -105,7 +105,7 @@ export interface ClientOptions {
   readonly nodes: readonly string[];
   /** Time limit of the whole request. Default 10,000. */
   readonly timeoutMs?: number;
-  /** Default 1,500, and longer once that has run out. */
+  /** Default 1,500, and longer if many nodes seem far away. */
   readonly connectTimeoutMs?: number;
   /** Default: the connection is not encrypted. */
   readonly tls?: DialTls | undefined;

@@ -37,8 +37,8 @@ export function addLoginCommand(program: Command): void {
 async function firstLink({ nodes, timeout: seconds }: ClientFlags, tls: DialTls): Promise<string> {
   const failures: string[] = [];
   for (const address of nodes) {
-    const isFirstOfMany = failures.length === 0 && nodes.length > 1;
-    const limitMs = Math.min(isFirstOfMany ? 1500 : distantConnectMs, seconds * 1000);
+    const mayBeHung = failures.length < nodes.length >> 1;
+    const limitMs = Math.min(mayBeHung ? 1500 : distantConnectMs, seconds * 1000);
     const answer$ = linkOf(address, tls).pipe(timeout(limitMs));
     try {
       return await firstValueFrom(answer$);

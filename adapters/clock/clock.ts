@@ -201,7 +201,7 @@ class ElectionTimer {
 
   /** Changes the state before it emits: the node may set the next timeout synchronously. */
   private deliver(now: number): void {
-    const minimums = Math.floor((now - this.deliveredAt) / this.settings.minimumMs);
+    const minimums = Math.max(Math.floor((now - this.deliveredAt) / this.settings.minimumMs), 1);
     this.deliveredAt = now;
     if (this.stage === 'minimum') {
       this.stage = 'timeout';
@@ -209,7 +209,7 @@ class ElectionTimer {
       this.rearm(now);
       const input = { type: 'minimumElapsed' } as const;
       // See `ClockGap`.
-      if (minimums > 1) Object.defineProperty(input, 'minimums', { value: minimums });
+      Object.defineProperty(input, 'minimums', { value: minimums });
       this.subscriber.next(input);
     } else {
       this.stage = 'idle';

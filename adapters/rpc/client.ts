@@ -49,7 +49,7 @@ export interface ClientSettings extends RpcClientOptions, Pick<ConnectionOptions
   readonly dialer: Dialer;
   /** Gives up when each node has failed once. Default false: tries until the timeout. */
   readonly isOneRound?: boolean;
-  /** Replaces `connectTimeoutMs` once that has run out, and if there is only one node. */
+  /** Replaces `connectTimeoutMs` once that has run out as often as a minority can be hung. */
   readonly distantConnectMs?: number;
 }
 
@@ -100,7 +100,7 @@ export class RpcClient<Request, Answer extends Typed> {
   /** Former connections, which still wait for answers. They get no new requests. */
   private readonly draining = new Set<SocketConnection<Request, Answer>>();
   readonly scheduler = currentScheduler();
-  private hasConnectTimedOut = false;
+  private connectTimeouts = 0;
   private urlIndex = 0;
   private timer: Subscription | undefined;
   private search = Subscription.EMPTY;
@@ -341,7 +341,7 @@ export class RpcClient<Request, Answer extends Typed> {
 
   private dial(url: string): SocketConnection<Request, Answer> {
     const { dialer, connectTimeoutMs, pingMs, distantConnectMs = connectTimeoutMs } = this.settings;
-    const mayBeDistant = this.hasConnectTimedOut || this.urls.length === 1;
+    const mayBeDistant = this.connectTimeouts >= this.urls.length >> 1;
     const connection: SocketConnection<Request, Answer> = new SocketConnection(
       url,
       this.protocol,
@@ -357,7 +357,8 @@ export class RpcClient<Request, Answer extends Typed> {
           (this.urls.length === 1 && pingMs === undefined) ||
           [...this.calls].some((call) => call.connection === connection && call.retries?.isPatient),
         onEnd: () => {
-          this.hasConnectTimedOut ||= connection.ending === 'silent' && connection.requests.isHeld;
+          if (connection.ending === 'silent' && connection.requests.isHeld)
+            this.connectTimeouts += 1;
           this.leave(connection);
           this.draining.delete(connection);
         },

@@ -83,9 +83,9 @@ export async function receiveBackup(
       writes.done += 1;
     };
     try {
-      // A hung first node costs little time.
-      const isFirstOfMany = failures.length === 0 && remaining.length > 0;
-      const connectTimeoutMs = Math.min(isFirstOfMany ? 1500 : distantConnectMs, timeoutMs);
+      // A hung minority costs little time.
+      const mayBeHung = failures.length < remaining.length;
+      const connectTimeoutMs = Math.min(mayBeHung ? 1500 : distantConnectMs, timeoutMs);
       const connection = await connect(address, nodeProtocol(), { connectTimeoutMs, tls });
       return await copyState(connection, counted, timeoutMs).finally(() => connection.close());
     } catch (error) {

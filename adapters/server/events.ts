@@ -4,7 +4,7 @@ import type { LogIndex, NodeId, Term } from '../../lib/position.js';
 import type { NetworkEvent } from '../network/network.js';
 import { protocolVersion } from '../network/websocket/handshake.js';
 import type { UnreachablePeer } from '../replica/duties/address-book.js';
-import { conflictNotice } from './monitoring/verdict.js';
+import { conflictNotice, timeoutOption } from './monitoring/verdict.js';
 import type { DiskEvent } from '../replica/start/disk-check.js';
 import type { SecurityEvent } from './security/security.js';
 import { notMemberNotice } from '../replica/duties/membership-check.js';
@@ -59,7 +59,9 @@ export function describeEvent(event: HostEvent, folder: string): string | null {
       return `can't reach a member at ${event.contacts.join(', ')} yet, and keeps trying`;
     case 'peerUnreachable': {
       const addresses = event.addresses.join(' or ');
-      return `can't reach ${event.id} at ${addresses}, and keeps trying: ${event.cause}`;
+      const text = `can't reach ${event.id} at ${addresses}, and keeps trying: ${event.cause}`;
+      if (!event.cause.endsWith('handshake in time')) return text;
+      return `${text}. If it runs and is far away, raise ${timeoutOption}`;
     }
     case 'roleChanged':
       if (event.role === 'leader') return `leads in term ${event.currentTerm}`;

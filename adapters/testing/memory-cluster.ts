@@ -16,7 +16,7 @@ import {
   take,
 } from 'rxjs';
 import type { NodeId } from '../../lib/position.js';
-import type { ClockOptions } from '../clock/clock.js';
+import type { ClockOptions, ElectionTimeout } from '../clock/clock.js';
 import { clock } from '../clock/clock.js';
 import { extendDiagram } from '../clock/diagram-end.js';
 import { observablePromise } from '../clock/virtual-time.js';
@@ -43,8 +43,10 @@ type Bytes = Uint8Array;
 export interface MemoryClusterOptions
   extends
     Pick<NodeOptions, 'snapshotEvery' | 'limits' | 'timeoutMs' | 'priority'>,
-    Pick<ClockOptions, 'electionTimeoutMs' | 'heartbeatMs'>,
+    Pick<ClockOptions, 'heartbeatMs'>,
     Pick<MemoryNetworkOptions<Bytes, Bytes>, 'link'> {
+  /** As for `clock`. */
+  readonly electionTimeoutMs?: ElectionTimeout;
   /** The voters. Default a, b and c. The first one asks for votes first. */
   readonly ids?: readonly NodeId[];
   /** How long each write to the disk of a node takes, in milliseconds. Default: no time. */

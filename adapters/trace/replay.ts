@@ -129,8 +129,7 @@ export class ReplayedNode extends Node<number, null> {
       else if (field instanceof Map) Object.assign(state, { [name]: new Map(value as []) });
       else Object.assign(state, { [name]: value });
     }
-    // Nodes of 0.7 and earlier never became patient.
-    if (!('patience' in saved)) state.patience.maxFactor = 1;
+    if (!('patience' in saved)) state.isReplayOf07 = true;
     state.log.reset(log.base, log.config);
     state.log.appendEntries(log.entries, 0);
     state.peers = peers.map((each) => Object.assign(new Peer(each.id, 1, 0), each));

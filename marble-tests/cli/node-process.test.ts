@@ -45,6 +45,11 @@ it('names the addresses at which another node is tried', () => {
   );
 });
 
+it('names the option that lengthens a handshake', () => {
+  const peer = { id: 'n2', addresses: ['db-2:7101'], cause: 'no answer to the handshake in time' };
+  expect(lineOf({ type: 'peerUnreachable', ...peer }, 'data')).toContain('--election-timeout-ms');
+});
+
 it('prints a line once a minute, and no more than ten different ones of a type', () => {
   let minute = 0;
   const isNew = linesToPrint(() => minute * 60_000);

@@ -34,6 +34,8 @@ import {
 const one = restarted([1]);
 const heartbeat = (round: number): TestInput => received(call('b', 1, { round, prev: at(1, 1) }));
 
+const factorOf = (node: TestNode): number => node['state'].patience.factor;
+
 /** Runs the timer to its end, as a clock does. Returns the minimum timeouts that this took. */
 function waitOut(node: TestNode): number {
   let minimums = 1;
@@ -60,6 +62,7 @@ function heartbeatsLeft(node: TestNode): number {
 }
 
 function elect(node: TestNode): TestNode {
+  while (handle(node, minimumElapsed).length > 0);
   campaign(node);
   settle(node, received(vote('b', node.currentTerm)));
   return node;
@@ -70,53 +73,56 @@ describe('a sign of slowness', () => {
     'is a pre-vote that comes after the next timeout, and the third doubles the waits',
     marbles((m) => {
       const late = (round: number): TestInput => received(preVote('b', 1, round));
-      const inputs = { t: timedOut, 1: late(1), 2: late(2), 3: late(3), 4: late(4) };
-      const input$ = m.hot('-tt1t2t3t4t', inputs);
-      const expected = '    sss-s-s-2-4';
+      const inputs = { m: minimumElapsed, t: timedOut, 1: late(1), 2: late(2), 3: late(3) };
+      const input$ = m.hot('-mtmt1mt2mt3mt', inputs);
+      const expected = '    s-s-s--s--s--2';
       const patient = (patience: number) => ({ ...timer('follower'), patience });
-      const timers = { s: timer('follower'), 2: patient(2), 4: patient(4) };
+      const timers = { s: timer('follower'), 2: patient(2) };
       const output$ = input$.pipe(raft(one), showing('setElectionTimeout'));
       m.expect(output$).toBeObservable(expected, timers);
     }),
   );
 
   it('is the next call of a leader that was given up, but no call after lost ones', () => {
-    expect([2, 3, 4, 5, 6].map((pauses) => afterPauses(pauses).patience)).toEqual([1, 2, 4, 8, 8]);
-    expect(afterPauses(6, 2).patience).toBe(1);
+    expect([2, 3, 4, 5, 6].map((pauses) => factorOf(afterPauses(pauses)))).toEqual([1, 2, 4, 8, 8]);
+    expect(factorOf(afterPauses(6, 2))).toBe(1);
   });
 
   it('is that call also if another term has begun', () => {
     const node = afterPauses(2);
     waitOut(node);
     settle(node, received(call('c', 2, { prev: at(1, 1) })), heartbeat(4));
-    expect(node).toMatchObject({ patience: 2, leaderId: 'c' });
+    expect([factorOf(node), node.leaderId]).toEqual([2, 'c']);
   });
 
   it('is that call also on a voter that has left the leader before its own timeout', () => {
     const node = afterPauses(2);
     settle(node, minimumElapsed, received(voteCall('c', 2, at(1, 1))), heartbeat(4));
-    expect(node.patience).toBe(2);
+    expect(factorOf(node)).toBe(2);
   });
 
   it('is a vote that comes after the timeout, but no refusal in time', () => {
     const [slow, split] = [started(one), started(one)];
     for (let count = 0; count < 3; count += 1) {
+      handle(slow, minimumElapsed);
       campaign(slow);
-      settle(slow, timedOut, received(vote('b', slow.currentTerm, false)));
+      settle(slow, minimumElapsed, timedOut, received(vote('b', slow.currentTerm, false)));
+      handle(split, minimumElapsed);
       campaign(split);
       settle(split, received(vote('b', split.currentTerm, false)));
     }
-    expect([slow.patience, split.patience]).toEqual([2, 1]);
+    expect([factorOf(slow), factorOf(split)]).toEqual([2, 1]);
   });
 
   it('is a quorum that answers after its leader has stepped down, but no minority', () => {
     const patienceWith = (config: typeof one): number => {
       const node = afterPauses(2, 1, started(config));
+      handle(node, minimumElapsed);
       campaign(node);
       settle(node, ...['b', 'c'].map((id) => received(vote(id, 2))));
       heartbeatsLeft(node);
       settle(node, received(reply('b', 2, { last: at(1, 1) })));
-      return node.patience;
+      return factorOf(node);
     };
     const five = { id: 'a', initialVoters: ['a', 'b', 'c', 'd', 'e'] };
     expect([patienceWith(one), patienceWith(five)]).toEqual([2, 1]);
@@ -126,27 +132,50 @@ describe('a sign of slowness', () => {
     const node = afterPauses(2);
     const [write] = only(handle(node, received(call('c', 2, { prev: at(1, 1) }))), 'persist');
     handle(node, minimumElapsed, timedOut);
-    expect(node.patience).toBe(1);
+    expect(factorOf(node)).toBe(1);
     handle(node, persisted(write?.sequence ?? 0));
-    expect(node.patience).toBe(2);
+    expect(factorOf(node)).toBe(2);
   });
 
   it('counts once for a burst of old answers', () => {
     const node = started(one);
-    const calls = Array.from({ length: 20 }, () => sentTo(settle(node, timedOut), 'b')[0]);
+    const calls = Array.from(
+      { length: 20 },
+      () => sentTo(settle(node, minimumElapsed, timedOut), 'b')[0],
+    );
     for (const each of calls.slice(0, -1)) {
       settle(node, received(preVote('b', 1, (each as PreVoteCall).round)));
     }
-    expect(node.patience).toBe(1);
+    expect(factorOf(node)).toBe(1);
   });
 
   it('is forgotten after ten seconds, which the clock notes on its next input', () => {
     const afterGap = (minimums: number): number => {
       const node = afterPauses(2);
       settle(node, Object.assign({ minimums }, minimumElapsed), timedOut, heartbeat(4));
-      return node.patience;
+      return factorOf(node);
     };
     expect([afterGap(20), afterGap(30)]).toEqual([2, 1]);
+  });
+
+  it('is forgotten after as many calls if the clock notes nothing', () => {
+    const afterCalls = (calls: number): number => {
+      const node = afterPauses(2);
+      for (let round = 4; round < 4 + calls; round += 1) settle(node, heartbeat(round));
+      settle(node, minimumElapsed, timedOut, heartbeat(4 + calls));
+      return factorOf(node);
+    };
+    expect([afterCalls(100), afterCalls(140)]).toEqual([2, 1]);
+  });
+
+  it('never adds up with a clock that has no minimum', () => {
+    const node = afterPauses(0);
+    for (let round = 2; round < 9; round += 1) {
+      settle(node, timedOut);
+      expect(only(settle(node, heartbeat(round)), 'setElectionTimeout')).toEqual([
+        timer('follower'),
+      ]);
+    }
   });
 
   it('is remembered for a minute if the late call was large', () => {
@@ -157,7 +186,7 @@ describe('a sign of slowness', () => {
         settle(node, Object.assign({ minimums }, minimumElapsed), timedOut);
         settle(node, received(call('b', 1, { round, entries })));
       }
-      return node.patience;
+      return factorOf(node);
     };
     expect([afterGaps(150, 20_000), afterGaps(170, 20_000), afterGaps(150, 9)]).toEqual([2, 1, 1]);
   });
@@ -195,7 +224,7 @@ describe('a patient node', () => {
         handle(node, minimumElapsed);
         if (count % perCall === 0) handle(node, heartbeat(100 + count));
       }
-      return node.patience;
+      return factorOf(node);
     };
     expect([150, 170, 330, 490].map((minimums) => after(minimums, 1))).toEqual([8, 4, 2, 1]);
     expect(after(490, 2)).toBe(8);

@@ -85,13 +85,13 @@ describe('a preferred node that does not take over', () => {
     expect([0, 1, 2, 3].map(first)).toEqual(['b at 2', 'b at 2', 'b at 64', 'b at 128']);
   });
 
-  it('is forgiven once it has committed an entry as the leader', () => {
-    const first = (commit: number) => {
+  it('is forgiven once it has led', () => {
+    const first = (leader: string) => {
       const node = voterAfter(3);
-      settle(node, received(call('b', 4, { prev: at(1, 1), terms: [4], commit })));
+      settle(node, received(call(leader, 4, { prev: at(1, 1) })));
       return offersOf(elect(node), 130, followers)[0];
     };
-    expect([1, 2].map(first)).toEqual(['b at 128', 'b at 2']);
+    expect(['c', 'b'].map(first)).toEqual(['b at 128', 'b at 2']);
   });
 });
 

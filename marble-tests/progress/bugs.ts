@@ -88,8 +88,8 @@ export const bugs: readonly Bug[] = [
   {
     name: 'patience doubles only once',
     file: 'lib/patience.ts',
-    before: 'maxFactor: 8,',
-    after: 'maxFactor: 2,',
+    before: 'const maxFactor = 8;',
+    after: 'const maxFactor = 2;',
     scenarios: slowClusters('a round trip of 2 s', seed),
     rule: 'progress',
   },

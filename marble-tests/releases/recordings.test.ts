@@ -1,10 +1,13 @@
 /** What a `Recorder` of 0.7 or later has written is replayed to its end, with the same actions. */
-import { delayWhen, filter, ignoreElements, timer, VirtualTimeScheduler } from 'rxjs';
+import { delayWhen, filter, map, timer, VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { replay } from '../../adapters/trace/replay.js';
 import { current, releasesWithStateCodec, type Version } from './versions.js';
 
 interface Situation {
+  readonly voters?: string;
+  readonly writeMs?: number;
+  readonly removes?: boolean;
   readonly oneWayMs: (now: number) => number;
   readonly isLost?: (now: number, ends: readonly string[]) => boolean;
 }
@@ -17,10 +20,18 @@ const situations: Record<string, Situation> = {
   'links that stand still for a second, every 20 seconds': {
     oneWayMs: (now) => Math.max(1, 1000 - (now % 20_000)),
   },
+  'a preferred node that reaches no voter but the leader': {
+    oneWayMs: () => 1,
+    isLost: (_, ends) => ends.includes('a') && !ends.includes('b'),
+    voters: 'abcde',
+  },
+  'a follower that is removed': { oneWayMs: () => 1, removes: true },
+  'writes of 450 ms': { oneWayMs: () => 1, writeMs: 450 },
   'a round trip of 2 s': { oneWayMs: (now) => (now < 3000 ? 1 : 1000) },
 };
 
-async function recordingsOf(version: Version, { oneWayMs, isLost }: Situation): Promise<string[]> {
+async function recordingsOf(version: Version, situation: Situation): Promise<string[]> {
+  const { oneWayMs, isLost, voters = 'abc', writeMs = 2, removes = false } = situation;
   const { loop, raft } = await version.import<typeof import('rxraft')>('rxraft');
   const { clock } = await version.import<typeof import('rxraft/clock')>('rxraft/clock');
   const { Recorder } =
@@ -42,17 +53,22 @@ async function recordingsOf(version: Version, { oneWayMs, isLost }: Situation): 
           delayWhen(() => timer(oneWayMs(now()), scheduler)),
         ),
   });
-  const initialVoters = ['a', 'b', 'c'];
+  const initialVoters = voters.split('');
+  const config = { voters: initialVoters, newVoters: ['a', 'b'], nonVoters: [] };
+  const removal$ = timer(5000, scheduler).pipe(
+    filter(() => removes),
+    map(() => ({ type: 'configProposed', proposal: 1, config }) as const),
+  );
   const files = initialVoters.map((id) => {
     const lines: string[] = [];
     const { create } = new Recorder({ write: (line) => lines.push(line), now, stateEvery: 50_000 });
-    const { recovered, storage } = memoryStore(undefined, { writeMs: () => 2, scheduler });
-    const priority = isLost && id === 'a' ? 2 : 1;
+    const { recovered, storage } = memoryStore(undefined, { writeMs: () => writeMs, scheduler });
+    const priority = isLost && id < 'c' ? (id === 'a' ? 3 : 2) : 1;
     loop(raft({ id, initialVoters, priority, ...recovered }, undefined, create), {
       clock: clock({ scheduler, random }),
       storage,
       network: network.node(id),
-      stateMachine: ignoreElements(),
+      stateMachine: () => removal$,
     }).subscribe();
     return lines;
   });

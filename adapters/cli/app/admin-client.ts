@@ -46,8 +46,8 @@ export class AdminClient {
   private readonly tls: DialTls | undefined;
   private readonly timeoutMs: number;
   private readonly lane = { requestId: randomId(), sequence: 0 };
-  /** It grows once it has run out, because all nodes may be far away. */
-  private connectTimeoutMs: number = nodeTimeouts.connectTimeoutMs;
+  /** After more of them than a hung minority explains, all nodes may be far away. */
+  private connectTimeouts = 0;
   /** The first request fails at once if the cluster is down. Later ones wait for it to return. */
   private hasReached = false;
 
@@ -123,7 +123,9 @@ export class AdminClient {
     const { tls } = this;
     const body = Buffer.from(JSON.stringify(request));
     const headers = { ...tls?.headers, expect: '100-continue', 'content-length': body.length };
-    const timeout = this.nodes.length > 1 ? Math.min(this.connectTimeoutMs, limitMs) : limitMs;
+    const mayBeHung = this.connectTimeouts < this.nodes.length >> 1;
+    const connectMs = mayBeHung ? nodeTimeouts.connectTimeoutMs : distantConnectMs;
+    const timeout = this.nodes.length > 1 ? Math.min(connectMs, limitMs) : limitMs;
     // An import of node:http would slow down the start of all commands: see `listen`.
     const name = tls ? 'node:https' : 'node:http';
     const http = (process.getBuiltinModule?.(name) ?? (await import(name))) as typeof Http;
@@ -136,7 +138,7 @@ export class AdminClient {
       });
       asking.on('timeout', () => {
         this.hasReached = true;
-        this.connectTimeoutMs = distantConnectMs;
+        this.connectTimeouts += 1;
         asking.destroy(new Error('no answer in time'));
       });
       asking.on('error', (error) =>
