@@ -94,7 +94,7 @@ export const disks: readonly Mutant[] = [
     name: 'a non-voter never gets its vote back',
     failure: 'G11',
     file: 'adapters/replica/duties/administration.ts',
-    before: ', promoteNonVoters({ ...node, membership })',
+    before: ', promoteNonVoters({ ...node, membership, timing })',
     after: '',
     scenario: 'a volume that is mounted late',
   },
