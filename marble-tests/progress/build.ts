@@ -1,8 +1,8 @@
 import { loadCopy } from '../exhaustive/build.js';
 import type { Bug } from './bugs.js';
-import type { Outcome, Scenario } from './check.js';
+import type { check as sourceCheck, Outcome, Scenario } from './check.js';
 
-export type Check = (scenario: Scenario) => Outcome;
+export type Check = typeof sourceCheck;
 
 /** Loads the check as a bundle, which runs faster than Vitest's modules, and can have a bug. */
 export async function checkWith(bug?: Bug): Promise<Check> {
