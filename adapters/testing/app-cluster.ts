@@ -25,13 +25,19 @@ import { diagramWarnings } from '../clock/diagram-promises.js';
 import { isInDiagram, wallClockOf } from '../clock/turn-scheduler.js';
 import type { Member, MemoryClusterOptions } from './memory-cluster.js';
 import { MemoryCluster } from './memory-cluster.js';
+import type { ElectionTimeout } from '../clock/clock.js';
 import { TimeOfDay } from './time-of-day.js';
 
-export interface AppClusterOptions extends MemoryClusterOptions, RuntimeOptions {
+interface Options extends MemoryClusterOptions, RuntimeOptions {
   /** Default: no limit. */
   readonly maxStateBytes?: number;
   /** The time of day on the nodes. Default: the time of the scheduler. */
   readonly now?: () => number;
+}
+
+/** The constructor also takes one number as `electionTimeoutMs`. */
+export interface AppClusterOptions extends Options {
+  readonly electionTimeoutMs?: Exclude<ElectionTimeout, number>;
 }
 
 const commandTimeoutMs = 30_000;
@@ -45,7 +51,7 @@ export class AppCluster<A extends App> extends MemoryCluster<LocalApp<A> & Membe
 
   constructor(
     private readonly app: A,
-    private readonly options: AppClusterOptions = {},
+    private readonly options: Options = {},
   ) {
     super(options);
     this.time = options.scheduler ?? asyncScheduler;

@@ -1,5 +1,6 @@
 /** A cluster of replicas in memory, for the tests of programs that use them. */
 import type { NodeId } from '../../lib/position.js';
+import type { ElectionTimeout } from '../clock/clock.js';
 import type { CustomReplica, CustomReplicaOptions } from '../reducer/custom-replica.js';
 import { customReplica } from '../reducer/custom-replica.js';
 import type { MemoryClusterOptions } from './memory-cluster.js';
@@ -9,11 +10,20 @@ import type { Returning } from '../state-machine/options.js';
 type Given =
   'electionTimeoutMs' | 'reducer' | 'initialState' | 'id' | 'store' | 'scheduler' | 'streams';
 
-export interface ReplicaClusterOptions<State, Command, Result>
+interface Options<State, Command, Result>
   extends
     Pick<CustomReplicaOptions<State, Command, Result>, 'reducer' | 'initialState'>,
     Partial<Omit<CustomReplicaOptions<State, Command, Result>, Given>>,
     Omit<MemoryClusterOptions, 'snapshotEvery' | 'limits' | 'timeoutMs' | 'priority'> {}
+
+/** The constructor also takes one number as `electionTimeoutMs`. */
+export interface ReplicaClusterOptions<State, Command, Result> extends Options<
+  State,
+  Command,
+  Result
+> {
+  readonly electionTimeoutMs?: Exclude<ElectionTimeout, number>;
+}
 
 /**
  * Starts replicas that share a network in memory. Commands, messages and snapshots are encoded as
@@ -55,7 +65,7 @@ export class ReplicaCluster<
   Returned extends { readonly result: unknown } = { readonly result: Result },
 > extends MemoryCluster<CustomReplica<State, Command, Result | Returned['result']>> {
   constructor(
-    private readonly options: ReplicaClusterOptions<State, Command, Result | Returned['result']> &
+    private readonly options: Options<State, Command, Result | Returned['result']> &
       Returning<State, Command, Returned>,
   ) {
     super(options);
@@ -68,7 +78,7 @@ export class ReplicaCluster<
    */
   start(
     id: NodeId,
-    changed: Partial<ReplicaClusterOptions<State, Command, Result | Returned['result']>> = {},
+    changed: Partial<Options<State, Command, Result | Returned['result']>> = {},
   ): CustomReplica<State, Command, Result | Returned['result']> {
     const options = { ...this.options, ...changed };
     const devices = this.devicesOf(id, options);
