@@ -38,6 +38,8 @@ const status = v.strictObject({
   config: v.strictObject({ voters: ids, newVoters: ids, nonVoters: ids }),
   paused: ms,
   writeMs: ms,
+  activePeers: v.optional(ids),
+  timesDeposed: v.optional(count),
   notice: v.optional(v.string()),
   health: v.optional(healthSchema),
   history: v.optional(v.string()),
