@@ -108,6 +108,14 @@ export class SlowNodes {
     run.process.stdin.write(`stall ${this.conditions.syncMs ?? 0}\n`);
   }
 
+  /** Does this work with fast disks on the voters. */
+  async withFastDisks(work: () => Promise<unknown>): Promise<void> {
+    for (const { run } of this.voters) run.process.stdin.write('stall 0\n');
+    await work();
+    for (const { run } of this.voters)
+      run.process.stdin.write(`stall ${this.conditions.syncMs ?? 0}\n`);
+  }
+
   /** Repeats a write until it is acknowledged. Resolves with the seconds that this took. */
   async write(node: NodeProcess, value: Uint8Array = Uint8Array.of(1)): Promise<number> {
     const begin = performance.now();
