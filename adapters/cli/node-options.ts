@@ -256,7 +256,9 @@ export function megabytes(text: string): number {
 /** Parses `--election-timeout-ms`. With its jitter, the timeout must fit into a timer. */
 export function electionTimeout(text: string): number {
   if (/^0*[1-9]\d*$/.test(text) && Number(text) < 2 ** 30) return Number(text);
-  throw new InvalidArgumentError('It must be a whole number from 1 to below 2^30, such as 2000.');
+  throw new InvalidArgumentError(
+    'It must be milliseconds above 0 and below 2^30, as a whole number such as 2000.',
+  );
 }
 
 /** Parses a number of days, which may have a fraction. */
