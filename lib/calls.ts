@@ -54,6 +54,8 @@ export class Peer {
   overdueCall: { readonly term: Term; readonly round: number } | null = null;
   /** The newest call that was answered. */
   ackRound = 0;
+  /** The heartbeats that were sent since its last answer. Only `selectStatus` reads it. */
+  unanswered = 0;
   /** Ignore refusals of calls up to this round: `next` has gone back since. */
   refusalFloor: number;
   /** Ignore all replies to calls up to this round: the peer has restarted since. */
@@ -102,7 +104,7 @@ export class Peer {
     // A single takeover can fail by chance, together with the leader that has offered it.
     if (this.offers === 1) this.offerWait = 0;
     this.generation = null;
-    this.ackRound = 0;
+    this.ackRound = this.unanswered = 0;
     this.answerFloor = round;
   }
 }

@@ -21,6 +21,7 @@ export {
   selectRole,
   shareNode,
 } from './selectors.js';
+export { selectStatus, type PeerStatus, type RaftStatus } from './status.js';
 
 // Inputs, actions and messages.
 export type { ClockInput, Input, StateMachineInput, NetworkInput, StorageInput } from './input.js';

@@ -86,6 +86,8 @@ export function raft<C = unknown, S = unknown>(
           } else if (noteCommitted !== undefined && action.type === 'apply') {
             Object.defineProperty(action, 'noteCommitted', { value: noteCommitted });
             noteCommitted = undefined;
+          } else if (action.type === 'roleChanged') {
+            Object.defineProperty(action, 'node', { value: () => node });
           }
           subscriber.next(action);
         }

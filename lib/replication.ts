@@ -174,6 +174,7 @@ export function onAppendEntriesReply<C, S>(state: State<C, S>, reply: AppendEntr
     peer.goBack(Math.min(peer.next, reply.lastPosition.index + 1), state.round);
     peer.answerFloor = state.round;
   }
+  peer.unanswered = 0;
   peer.generation = reply.generation;
   peer.priority = reply.priority ?? 1;
   peer.ackRound = Math.max(peer.ackRound, reply.round);

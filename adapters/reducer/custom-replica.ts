@@ -9,6 +9,8 @@ import { startPolicyOf } from '../replica/start/custom-policy.js';
 import type { Returning } from '../state-machine/options.js';
 import type { CustomReplica, CustomReplicaOptions } from './options.js';
 import { startCustomReplica } from './start-custom.js';
+import type { ReplicaStreams } from './streams.js';
+import { withStreams } from './streams.js';
 
 export { ConfigError } from '../../lib/config.js';
 export {
@@ -26,6 +28,8 @@ export {
 } from '../errors.js';
 export type { ChangeRefusalReason, Outcome } from '../errors.js';
 export type { CustomReplica, CustomReplicaOptions, Replica } from './options.js';
+export type { ReplicaStreams } from './streams.js';
+export type { AppliedEvent } from '../state-machine/applied-events.js';
 export { fromRedux } from './from-redux.js';
 export type { PreviousReducer, VersionedReducer } from './state/versions.js';
 
@@ -60,14 +64,14 @@ export function customReplica<
 >(
   options: CustomReplicaOptions<State, Command, Result | Returned['result']> &
     Returning<State, Command, Returned>,
-): CustomReplica<State, Command, Result | Returned['result']> {
+): CustomReplica<State, Command, Result | Returned['result']> &
+  ReplicaStreams<State, Command, Result | Returned['result']> {
   if (options.streams !== undefined && !('accepted$' in Object(options.streams))) {
     throw new ConfigError('streams', 'it must be network.streams of a channelNetwork');
   }
   const startPolicy = startPolicyOf(options.startRules);
-  return startCustomReplica<State, Command, Result | Returned['result']>({
-    ...options,
-    startPolicy,
-    extensions: clientExtensions,
-  });
+  const all = { ...options, startPolicy, extensions: clientExtensions };
+  return withStreams((Kind, onStarted) =>
+    startCustomReplica<State, Command, Result | Returned['result']>(all, Kind, onStarted),
+  );
 }

@@ -2,6 +2,7 @@
 import { ConfigError } from '../../lib/config.js';
 import { isPromise } from '../codec/realms.js';
 import type { NodeRequest } from '../replica/protocol.js';
+import type { StartedNode } from '../replica/replica-node.js';
 import type { Identity } from '../rpc/identity.js';
 import { HostedNode } from '../server/host.js';
 import type { HostOptions } from '../server/options.js';
@@ -53,6 +54,7 @@ export function hostReplica<State, Command, Result>(
   options: ReplicaOptions<State, Command, Result>,
   Kind?: typeof ReducerMachine,
   httpListener?: HostOptions['httpListener'],
+  onStarted?: (started: StartedNode) => void,
 ): Replica<State, Command, Result> {
   const { cluster = 'replica', maxStateBytes } = options;
   if (Reflect.get(options, 'onDisk') !== undefined) {
@@ -91,7 +93,9 @@ export function hostReplica<State, Command, Result>(
       },
     },
   };
-  return replicaOn(new HostedNode(hostOptions, machine), machine);
+  const started = new HostedNode(hostOptions, machine);
+  onStarted?.(started);
+  return replicaOn(started, machine);
 }
 
 function authorizer<Command>(

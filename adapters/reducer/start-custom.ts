@@ -8,6 +8,7 @@ import { startCustomNode } from '../replica/custom-node.js';
 import { onEach } from '../replica/duties/duty.js';
 import { notMemberNotice } from '../replica/duties/membership-check.js';
 import type { NodeView } from '../replica/node-view.js';
+import type { StartedNode } from '../replica/replica-node.js';
 import type { Store } from '../storage/store.js';
 import { replicaOn } from './handle.js';
 import type { ReducerMachine } from './machine.js';
@@ -21,6 +22,7 @@ export function startCustomReplica<State, Command, Result>(
   options: Omit<CustomReplicaOptions<State, Command, Result>, 'startRules'> &
     Pick<CustomNodeOptions, 'startPolicy' | 'steering' | 'extensions'>,
   Kind?: typeof ReducerMachine,
+  onStarted?: (started: StartedNode) => void,
 ): CustomReplica<State, Command, Result> {
   for (const name of ['initialVoters', 'store', 'network'] as const) {
     if (options[name] === undefined) throw new ConfigError(name, 'it is missing');
@@ -40,6 +42,7 @@ export function startCustomReplica<State, Command, Result>(
     store: () => ('storage' in store ? readable(store) : store.then(readable)),
     duties: [(node) => onEach(faultsOf(node), (text) => machine.warn(text))],
   });
+  onStarted?.(started);
   // A spread would read `state` once, instead of copying its getter.
   return Object.assign(replicaOn(started, machine), { requests: started.requests });
 }

@@ -10,11 +10,11 @@ import type { SealedState } from '../codec/sealed-state.js';
 import { isSealed, offerSeal } from '../codec/sealed-state.js';
 import { inPieces, isSnapshotFile, storeOfSaveAndLoad } from '../codec/snapshot-store.js';
 import { seal, sealSaved, unseal } from '../codec/state-codec.js';
-import { stateMachineOf } from './assemble.js';
 import { copyState } from './copy-state.js';
 import { isObject, MutationWatch, sample, whole } from './mutation-watch.js';
 import type { StateMachineOptions, StateMachineSettings } from './options.js';
-import type { StateMachine } from './state-machine.js';
+import type { ObservedStateMachine } from './state-machine.js';
+import { observedMachineOf } from './with-applied.js';
 
 const changedInPlace =
   'rxraft: the reducer seems to change its state in place. A node that starts from a snapshot, ' +
@@ -37,7 +37,7 @@ const tooLargeToWatch =
 export function withSnapshotData<State, Command, Result, Batch, Data>(
   options: Pick<StateMachineOptions<State, Command, Result, Batch, Data>, 'save' | 'load'>,
   settings: StateMachineSettings<State, Command, Result, Batch, Data>,
-): StateMachine<State, Command, Result, Batch, Data> {
+): ObservedStateMachine<State, Command, Result, Batch, Data> {
   const store = storeOfSaveAndLoad<Data>(options.save, options.load);
   const { initialState } = settings;
   let search: { readonly found: ImmutableCollection | null } | undefined;
@@ -76,7 +76,7 @@ export function withSnapshotData<State, Command, Result, Batch, Data>(
     if (pieces && !isState) return pieces.load(data);
     return detached(stateOf(opened(data, immutable), initialState) as State);
   };
-  const machine = stateMachineOf({ ...settings, save, load });
+  const machine = observedMachineOf({ ...settings, save, load });
   machine.state$.subscribe((state) => {
     if (watch.needsCopy) return;
     watch.onState(state);
@@ -94,7 +94,7 @@ export function withSnapshotData<State, Command, Result, Batch, Data>(
 function withOwnData<State, Command, Result, Batch, Data>(
   settings: StateMachineSettings<State, Command, Result, Batch, Data>,
   immutable: () => ImmutableCollection | null,
-): StateMachine<State, Command, Result, Batch, Data> {
+): ObservedStateMachine<State, Command, Result, Batch, Data> {
   const watch = new MutationWatch();
   const record = (data: unknown): void => watch.onSnapshot(data, sample);
   const onSaved = (saved: Data | undefined): Data | undefined => {
@@ -103,7 +103,7 @@ function withOwnData<State, Command, Result, Batch, Data>(
     offerSealOf(data, immutable(), sealIfNeeded);
     return data;
   };
-  const machine = stateMachineOf<State, Command, Result, Batch, Data>({
+  const machine = observedMachineOf<State, Command, Result, Batch, Data>({
     ...settings,
     save: (state) => mapResult(settings.save(state), onSaved),
     load: (data) => {

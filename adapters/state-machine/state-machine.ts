@@ -7,6 +7,7 @@ import type { StateMachineAction } from '../../lib/action.js';
 import type { ClusterConfig } from '../../lib/cluster-config.js';
 import type { StateMachineInput } from '../../lib/input.js';
 import type { LogIndex, LogPosition, NodeId } from '../../lib/position.js';
+import type { AppliedEvent } from './applied-events.js';
 import { withGuardedBatches } from './batches.js';
 import type { Returning, StateMachineOptions } from './options.js';
 import { stateMachineSettings } from './options.js';
@@ -25,6 +26,7 @@ export {
   Refused,
 } from '../errors.js';
 export type { Outcome } from '../errors.js';
+export type { AppliedEvent } from './applied-events.js';
 export type { SnapshotPolicy } from './options.js';
 export type {
   ApplyCheck,
@@ -142,6 +144,43 @@ export interface StateMachine<State, Command, Result, Batch = readonly Command[]
   readonly appliedIndex$: Observable<LogIndex>;
 }
 
+/** What `stateMachine` returns. A `StateMachine` of your own needs no `applied$`. */
+export interface ObservedStateMachine<
+  State,
+  Command,
+  Result,
+  Batch = readonly Command[],
+  Data = State,
+> extends StateMachine<State, Command, Result, Batch, Data> {
+  /**
+   * Each command that this node applies, in order, with its result or with what the reducer threw.
+   * The commands follow the `state$` that has them, and precede the result of `dispatch$`. Do not
+   * change them, because the state may contain them. Without a subscriber, nothing is kept.
+   *
+   *     actions             -apply(a,b)---restore---apply(c)--|
+   *     state$              -s------------s'--------s"--------|
+   *     applied$            -(mab)--------m---------c---------|      m: a marker with the state
+   *
+   * Each subscription begins with a marker: at once, or when the node first applies something. A
+   * leader's snapshot gives another marker. A restarted node begins at its latest snapshot, so it
+   * emits the commands after that one again. Completes when the node stops.
+   *
+   * @example
+   * ```ts
+   * import type { ObservedStateMachine } from 'rxraft/state-machine';
+   *
+   * declare const counter: ObservedStateMachine<number, number, number>;
+   *
+   * counter.applied$.subscribe((event) => {
+   *   if ('isSnapshot' in event) console.log(`the sum is ${event.state}`);
+   *   else if ('error' in event) console.error(`${event.command} has failed`, event.error);
+   *   else console.log(`added ${event.command} at index ${event.at.index}`);
+   * });
+   * ```
+   */
+  readonly applied$: Observable<AppliedEvent<State, Command, Result>>;
+}
+
 /**
  * Applies a reducer to the replicated log, each entry once and in order; a gap ends the node.
  * Entries without commands only advance `appliedIndex`. The state is in memory: after a restart it
@@ -185,7 +224,7 @@ export function stateMachine<
 >(
   options: StateMachineOptions<State, Command, Result | Returned['result'], Batch, Data> &
     Returning<State, Command, Returned>,
-): StateMachine<State, Command, Result | Returned['result'], Batch, Data> {
+): ObservedStateMachine<State, Command, Result | Returned['result'], Batch, Data> {
   const settings = stateMachineSettings<State, Command, Result | Returned['result'], Batch, Data>(
     options,
   );

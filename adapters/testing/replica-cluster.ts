@@ -1,7 +1,11 @@
 /** A cluster of replicas in memory, for the tests of programs that use them. */
 import type { NodeId } from '../../lib/position.js';
 import type { ElectionTimeout } from '../clock/clock.js';
-import type { CustomReplica, CustomReplicaOptions } from '../reducer/custom-replica.js';
+import type {
+  CustomReplica,
+  CustomReplicaOptions,
+  ReplicaStreams,
+} from '../reducer/custom-replica.js';
 import { customReplica } from '../reducer/custom-replica.js';
 import type { MemoryClusterOptions } from './memory-cluster.js';
 import { MemoryCluster } from './memory-cluster.js';
@@ -63,7 +67,10 @@ export class ReplicaCluster<
   Command,
   Result,
   Returned extends { readonly result: unknown } = { readonly result: Result },
-> extends MemoryCluster<CustomReplica<State, Command, Result | Returned['result']>> {
+> extends MemoryCluster<
+  CustomReplica<State, Command, Result | Returned['result']> &
+    ReplicaStreams<State, Command, Result | Returned['result']>
+> {
   constructor(
     private readonly options: Options<State, Command, Result | Returned['result']> &
       Returning<State, Command, Returned>,
@@ -79,7 +86,8 @@ export class ReplicaCluster<
   start(
     id: NodeId,
     changed: Partial<Options<State, Command, Result | Returned['result']>> = {},
-  ): CustomReplica<State, Command, Result | Returned['result']> {
+  ): CustomReplica<State, Command, Result | Returned['result']> &
+    ReplicaStreams<State, Command, Result | Returned['result']> {
     const options = { ...this.options, ...changed };
     const devices = this.devicesOf(id, options);
     const node = customReplica<State, Command, Result | Returned['result']>({

@@ -22,6 +22,8 @@ const ignored = new Set([
   // The sizes of commands stay far below the limits in bytes.
   'bytes',
   'totalBytes',
+  // Only `selectStatus` reads it.
+  'unanswered',
   // These act only after more timeouts than a scenario has.
   'patience',
   'overdueCall',

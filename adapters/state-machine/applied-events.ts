@@ -1,0 +1,125 @@
+/** The stream `applied$` of a state machine or a replica. */
+import type { Subscriber } from 'rxjs';
+import { Observable } from 'rxjs';
+import type { LogPosition } from '../../lib/position.js';
+import type { CommandPosition } from './options.js';
+import { commandsPerEntry } from './options.js';
+
+/**
+ * A value of `applied$`. Tell the three kinds apart with `'isSnapshot' in event` and
+ * `'error' in event`.
+ *
+ * `at.index * 4096 + at.offset` is a cursor: a command has the same one on every node, and each
+ * later command has a higher one.
+ */
+export type AppliedEvent<State, Command, Result> = { readonly at: CommandPosition } & (
+  | { readonly command: Command; readonly result: Result }
+  /** The reducer has thrown `error` on this node, so the command has not changed the state. */
+  | { readonly command: Command; readonly error: unknown }
+  /** A marker: `state` has exactly the commands up to `at`, and replaces all that came before. */
+  | { readonly isSnapshot: true; readonly state: State }
+);
+
+export interface AppliedSource<State> {
+  /** The last entry that is applied as a whole. Null while the state must stay hidden. */
+  position(): LogPosition | null;
+  /** If it throws, the subscribers get the error. */
+  state(): State;
+}
+
+/**
+ * Collects the events of a batch while it has subscribers, and emits them after the batch. So no
+ * subscriber runs between two commands, or begins with a state that has only a part of an entry.
+ */
+export class AppliedEvents<State, Command, Result> {
+  readonly applied$ = new Observable<AppliedEvent<State, Command, Result>>((subscriber) => {
+    if (this.ending !== null) return this.ending(subscriber);
+    this.waiting.add(subscriber);
+    subscriber.add(() => this.waiting.delete(subscriber) || this.subscribers.delete(subscriber));
+    // At index 0, the stored snapshot may still replace the initial state.
+    if (!this.isBusy && this.source.position()?.index !== 0) this.admit();
+  });
+  /** The subscribers that have got their first marker, and those that have not. */
+  private readonly subscribers = new Set<Subscriber<AppliedEvent<State, Command, Result>>>();
+  private readonly waiting = new Set<Subscriber<AppliedEvent<State, Command, Result>>>();
+  private events: AppliedEvent<State, Command, Result>[] = [];
+  /** The state has changed since the last `flush`. */
+  private isBusy = false;
+  private hasGap = false;
+  private ending: ((subscriber: Subscriber<never>) => void) | null = null;
+
+  constructor(private readonly source: AppliedSource<State>) {}
+
+  /** Call it before the reducer runs. Returns whether the command must be passed to `add`. */
+  beforeCommand(at: CommandPosition): boolean {
+    if (!this.isBusy) this.admit();
+    this.isBusy = true;
+    if (this.hasGap) this.closeGap(at.offset > 0 ? { ...at, offset: at.offset - 1 } : undefined);
+    return this.subscribers.size > 0;
+  }
+
+  add(event: AppliedEvent<State, Command, Result>): void {
+    this.events.push(event);
+  }
+
+  /** The state changes without a command, so a marker is due. */
+  onGap(): void {
+    this.isBusy = this.hasGap = true;
+  }
+
+  /** Call it when `state$` has a batch of entries, or a snapshot. */
+  flush(): void {
+    if (this.hasGap) this.closeGap();
+    if (this.events.length > 0) {
+      const { events } = this;
+      this.events = [];
+      for (const event of events) for (const subscriber of this.subscribers) subscriber.next(event);
+    }
+    this.isBusy = false;
+    if (this.source.position()?.index !== 0) this.admit();
+  }
+
+  /** Ends the present subscribers, and each later one. */
+  end(ending: (subscriber: Subscriber<never>) => void): void {
+    this.ending = ending;
+    this.events = [];
+    for (const subscriber of [...this.subscribers, ...this.waiting]) ending(subscriber);
+  }
+
+  private admit(): void {
+    for (const subscriber of this.waiting) {
+      const position = this.source.position();
+      if (position === null) return;
+      this.waiting.delete(subscriber);
+      this.subscribers.add(subscriber);
+      const marker = this.markerAt(endOf(position), [subscriber]);
+      if (marker !== null) subscriber.next(marker);
+    }
+  }
+
+  private closeGap(within?: CommandPosition): void {
+    this.hasGap = false;
+    const position = this.source.position();
+    if (position === null || this.subscribers.size === 0) return;
+    const marker = this.markerAt(within ?? endOf(position), this.subscribers);
+    if (marker !== null) this.events.push(marker);
+  }
+
+  private markerAt(
+    at: CommandPosition,
+    receivers: Iterable<Subscriber<never>>,
+  ): AppliedEvent<State, Command, Result> | null {
+    try {
+      return { at, isSnapshot: true, state: this.source.state() };
+    } catch (error) {
+      // An exception here would fail a command on this node only.
+      for (const receiver of receivers) receiver.error(error);
+      return null;
+    }
+  }
+}
+
+/** The highest position that a command of this entry can have. */
+function endOf({ term, index }: LogPosition): CommandPosition {
+  return { term, index, offset: commandsPerEntry - 1 };
+}

@@ -1,0 +1,40 @@
+/** Gives a state machine its `applied$`. The nodes of replicas and rooms run without this file. */
+import { AppliedEvents } from './applied-events.js';
+import { stateMachineOf } from './assemble.js';
+import type { StateMachineSettings } from './options.js';
+import { requireOutcome } from './options.js';
+import type { ObservedStateMachine } from './state-machine.js';
+
+export function observedMachineOf<State, Command, Result, Batch, Data>(
+  settings: StateMachineSettings<State, Command, Result, Batch, Data>,
+): ObservedStateMachine<State, Command, Result, Batch, Data> {
+  const events: AppliedEvents<State, Command, Result> = new AppliedEvents({
+    position: () => machine.appliedPosition,
+    state: () => machine.state,
+  });
+  const machine = stateMachineOf<State, Command, Result, Batch, Data>({
+    ...settings,
+    reducer: (state, command, at) => {
+      if (!events.beforeCommand(at)) return settings.reducer(state, command, at);
+      try {
+        const outcome = settings.reducer(state, command, at);
+        requireOutcome(outcome, state);
+        events.add({ at, command, result: outcome.result });
+        return outcome;
+      } catch (error) {
+        events.add({ at, command, error });
+        throw error;
+      }
+    },
+    load: (data) => {
+      events.onGap();
+      return settings.load(data);
+    },
+  });
+  machine.appliedIndex$.subscribe({
+    next: () => events.flush(),
+    complete: () => events.end((subscriber) => subscriber.complete()),
+  });
+  // A spread would read `state` once, instead of copying its getter.
+  return Object.assign(machine, { applied$: events.applied$ });
+}

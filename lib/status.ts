@@ -1,0 +1,150 @@
+/** The status of a node, for health checks and metrics. */
+import type { OperatorFunction } from 'rxjs';
+import { defer, distinctUntilChanged, filter, map } from 'rxjs';
+import type { Action, Role } from './action.js';
+import type { ClusterConfig } from './cluster-config.js';
+import { isMember } from './cluster-config.js';
+import { isLeaderAlive, mayCampaign } from './election.js';
+import type { Node } from './node.js';
+import type { LogIndex, NodeId, Term } from './position.js';
+
+/** What a node knows about itself and its cluster. */
+export interface RaftStatus {
+  readonly role: Role;
+  readonly term: Term;
+  /** Null while the node knows no leader, or its leader has been silent for an election timeout. */
+  readonly leaderId: NodeId | null;
+  readonly commitIndex: LogIndex;
+  /** The index of the last entry in this node's log, committed or not. */
+  readonly lastIndex: LogIndex;
+  /** The latest configuration in the log, committed or not (§6). */
+  readonly config: ClusterConfig;
+  /** False before the node is added to a cluster, and once it has learned of its removal. */
+  readonly isMember: boolean;
+  /** 1, or 2, 4 or 8 while slow links or disks make the node wait that many times as long. */
+  readonly patience: number;
+  /** The other members. The list is empty unless this node leads. */
+  readonly peers: readonly PeerStatus[];
+}
+
+/** What a leader knows about another member. */
+export interface PeerStatus {
+  readonly id: NodeId;
+  /**
+   * The peer has the log up to this index on its disk, so it lags by `lastIndex - matchIndex`
+   * entries. It is 0 until the peer has answered this leader.
+   */
+  readonly matchIndex: LogIndex;
+  /** The whole heartbeat intervals that have passed since its last answer. */
+  readonly silentHeartbeats: number;
+}
+
+/** `raft` puts this function on `roleChanged`. It is not enumerable, so a copy lacks it. */
+interface NodeAccess {
+  readonly node?: () => Node;
+}
+
+/**
+ * Emits the status of the node whenever it has changed. An idle cluster whose members answer emits
+ * nothing. The status is read at each action, so a change without an action, such as the answer of
+ * a slower follower, shows with the next heartbeat.
+ *
+ *     -(F)--C----L--h--h--h--h-      F, C, L roleChanged, h a heartbeat, which c does not answer
+ *     selectStatus()
+ *     -f----c----l-----1--2--3-      1, 2, 3: silentHeartbeats of c
+ *
+ * It needs the original actions of `raft` or `loop`, or `action$` of a replica. It errors with a
+ * TypeError behind an operator that copies actions or leaves out `roleChanged`. So use
+ * `shareNode()` instead of `share()` if you subscribe later.
+ *
+ * @example
+ * ```ts
+ * import { distinctUntilChanged, map, type Observable } from 'rxjs';
+ * import { selectStatus, type Action } from 'rxraft';
+ *
+ * declare const action$: Observable<Action>; // loop(core, adapters).pipe(shareNode())
+ *
+ * export const isReady$ = action$.pipe(
+ *   selectStatus(),
+ *   map(({ isMember, leaderId }) => isMember && leaderId !== null),
+ *   distinctUntilChanged(),
+ * );
+ * ```
+ */
+export function selectStatus(): OperatorFunction<Action, RaftStatus> {
+  return (action$) =>
+    defer(() => {
+      let node: Node | undefined;
+      const read = (action: Action): RaftStatus | undefined => {
+        if (action.type === 'roleChanged') node = nodeOf(action as NodeAccess);
+        // A node reports its role before it sets its first timer.
+        else if (node === undefined && action.type === 'setElectionTimeout') throw missedRole();
+        return node && statusOf(node);
+      };
+      return action$.pipe(
+        map(read),
+        filter((status) => status !== undefined),
+        distinctUntilChanged(isSameStatus),
+      );
+    });
+}
+
+function nodeOf({ node }: NodeAccess): Node {
+  if (typeof node === 'function') return node();
+  throw new TypeError(
+    'selectStatus needs the original actions of raft, but got a copy of roleChanged: ' +
+      'put selectStatus before the operator that copies or serializes actions',
+  );
+}
+
+function missedRole(): TypeError {
+  return new TypeError(
+    'selectStatus has missed the action roleChanged: share the loop with shareNode() instead of ' +
+      'share(), and put selectStatus before an operator that filters actions',
+  );
+}
+
+function statusOf(node: Node): RaftStatus {
+  // A public getter on `Node` could collide with a member of a program's subclass.
+  const state = node['state'];
+  const { role, log } = state;
+  // A node that can't start an election, such as a learner, never clears its `leaderId`.
+  const hasLeader = isLeaderAlive(state) || mayCampaign(state);
+  return {
+    role,
+    term: state.currentTerm,
+    leaderId: hasLeader ? state.leaderId : null,
+    commitIndex: state.commitIndex,
+    lastIndex: log.lastIndex,
+    config: log.latestConfig,
+    isMember: state.removedAt === null && isMember(log.latestConfig, state.id),
+    patience: state.patience.factor,
+    peers: (role === 'leader' ? state.peers : []).map(({ id, match, unanswered }) => ({
+      id,
+      matchIndex: match,
+      // The answer to the latest heartbeat may still be on its way.
+      silentHeartbeats: Math.max(unanswered - 1, 0),
+    })),
+  };
+}
+
+function isSameStatus(a: RaftStatus, b: RaftStatus): boolean {
+  return (
+    a.commitIndex === b.commitIndex &&
+    a.lastIndex === b.lastIndex &&
+    a.role === b.role &&
+    a.term === b.term &&
+    a.leaderId === b.leaderId &&
+    a.isMember === b.isMember &&
+    a.patience === b.patience &&
+    // A snapshot or a restart brings an equal configuration as another object.
+    (a.config === b.config || JSON.stringify(a.config) === JSON.stringify(b.config)) &&
+    a.peers.every((peer, at) => isSamePeer(peer, b.peers[at]))
+  );
+}
+
+function isSamePeer(a: PeerStatus, b: PeerStatus | undefined): boolean {
+  return (
+    a.id === b?.id && a.matchIndex === b.matchIndex && a.silentHeartbeats === b.silentHeartbeats
+  );
+}
