@@ -1,0 +1,173 @@
+/** `selectStatus`, on nodes in virtual time. A message takes one frame, a heartbeat four. */
+import type { Observable } from 'rxjs';
+import {
+  BehaviorSubject,
+  catchError,
+  distinctUntilChanged,
+  filter,
+  map,
+  of,
+  pipe,
+  share,
+  tap,
+} from 'rxjs';
+import { it } from 'vitest';
+import { clock } from '../../adapters/clock/clock.js';
+import { latency, memoryNetwork, partition } from '../../adapters/network/memory-network.js';
+import { stateMachine } from '../../adapters/state-machine/state-machine.js';
+import { memoryStore } from '../../adapters/storage/memory-store.js';
+import type { Action, RaftStatus } from '../../lib/index.js';
+import {
+  clusterOf,
+  loop,
+  raft,
+  selectLeader,
+  selectStatus,
+  shareNode,
+  toJointConsensus,
+} from '../../lib/index.js';
+import { marbles } from '../marbles.js';
+
+const voters = ['a', 'b', 'c'];
+const digits = { 0: 0, 1: 1, 2: 2, 3: 3, 4: 4 };
+const flags = { t: true, f: false };
+
+/** Node a leads from frame 16 on. Node d is no member. */
+function cluster(delayMs = 1, sharing: typeof shareNode = shareNode) {
+  const cut$ = new BehaviorSubject<string>('');
+  const network = memoryNetwork<readonly number[], number>({
+    link: (from, to) =>
+      pipe(
+        partition(cut$.pipe(map((cut) => cut.includes(from) || cut.includes(to)))),
+        latency({ minimumMs: delayMs }),
+      ),
+  });
+  const start = (id: string, random: number) => {
+    const reducer = (sum: number, by: number) => ({ state: sum + by, result: null });
+    const machine = stateMachine({ reducer, initialState: 0 });
+    const { recovered, storage } = memoryStore<readonly number[], number>();
+    const times = { electionTimeoutMs: { minimum: 12, jitter: 12 }, heartbeatMs: 4 };
+    const core = raft({ id, ...(id !== 'd' && { initialVoters: voters }), ...recovered });
+    const action$ = loop(core, {
+      clock: clock({ ...times, random: () => random }),
+      storage,
+      network: network.node(id),
+      stateMachine: machine.adapter,
+    }).pipe(sharing());
+    action$.subscribe();
+    return { machine, action$ };
+  };
+  return { a: start('a', 0), b: start('b', 0.5), c: start('c', 0.9), d: start('d', 0.5), cut$ };
+}
+
+const part = <T>({ action$ }: { action$: Observable<Action> }, pick: (status: RaftStatus) => T) =>
+  action$.pipe(selectStatus(), map(pick), distinctUntilChanged());
+const peer = ({ peers }: RaftStatus, id: string) => peers.find((each) => each.id === id);
+
+it(
+  'a late subscriber gets the status at once, and an idle cluster emits nothing more',
+  marbles((m) => {
+    const { a, b } = cluster();
+    const config = clusterOf(voters);
+    const common = { term: 1, leaderId: 'a', commitIndex: 2, lastIndex: 2, config };
+    const peers = ['b', 'c'].map((id) => ({ id, matchIndex: 2, silentHeartbeats: 0 }));
+    const statuses = {
+      l: { role: 'leader', ...common, isMember: true, patience: 1, peers },
+      f: { role: 'follower', ...common, isMember: true, patience: 1, peers: [] },
+    } as const;
+    m.expect(a.action$.pipe(selectStatus()), '41ms ^ 1s !').toBeObservable('41ms l', statuses);
+    m.expect(b.action$.pipe(selectStatus()), '41ms ^ 1s !').toBeObservable('41ms f', statuses);
+  }),
+);
+
+it(
+  'the leader counts the silence and the lag of a follower, also for a late subscriber',
+  marbles((m) => {
+    const { a, cut$ } = cluster();
+    const silence$ = part(a, (status) => peer(status, 'c')?.silentHeartbeats);
+    const lag$ = part(a, (status) => status.lastIndex - (peer(status, 'c')?.matchIndex ?? 0));
+    const other$ = part(a, (status) => peer(status, 'b')?.silentHeartbeats);
+    const during = '                  39ms ^ 40ms !';
+    m.cold('                          39ms c-------------h', { c: 'c', h: '' }).subscribe(cut$);
+    m.cold('                          39ms ---p').subscribe(() =>
+      a.machine.dispatch$(1).subscribe(),
+    );
+    m.expect(silence$, during).toBeObservable('39ms 0----1---2---3---4-0', digits);
+    m.expect(lag$, during).toBeObservable('    39ms 0--1-----------------0', digits);
+    m.expect(other$, during).toBeObservable('  39ms 0', digits);
+    m.expect(silence$, '49ms ^!').toBeObservable('49ms 2', digits);
+  }),
+);
+
+it(
+  'a learner shows no leader while that is silent, although selectLeader keeps it',
+  marbles((m) => {
+    const { a, d, cut$ } = cluster();
+    const learning = { ...clusterOf(voters), nonVoters: ['d'] };
+    m.cold('30ms l').subscribe(() => void a.machine.changeConfig(learning));
+    m.cold('50ms c 39ms h', { c: 'd', h: '' }).subscribe(cut$);
+    const leader$ = part(d, ({ leaderId }) => leaderId);
+    const leaders = { 0: null, a: 'a' };
+    m.expect(leader$, '^ 120ms !').toBeObservable('0 32ms a 33ms 0 25ms a', leaders);
+    m.expect(d.action$.pipe(selectLeader()), '^ 120ms !').toBeObservable('0 32ms a', leaders);
+  }),
+);
+
+it(
+  'isMember becomes true when a node is added, and false when it learns of its removal',
+  marbles((m) => {
+    const { a, c, d } = cluster();
+    const learning = { ...clusterOf(voters), nonVoters: ['d'] };
+    const changes = { l: learning, r: toJointConsensus(learning, ['d'], ['c']) };
+    m.cold('30ms l 19ms r', changes).subscribe((config) => void a.machine.changeConfig(config));
+    const isMember = ({ isMember }: RaftStatus) => isMember;
+    m.expect(part(d, isMember), '^ 150ms !').toBeObservable('f 34ms t', flags);
+    m.expect(part(c, isMember), '^ 150ms !').toBeObservable('t 73ms f', flags);
+  }),
+);
+
+it(
+  'patience grows on slow links',
+  marbles((m) => {
+    const { a } = cluster(12);
+    const patience$ = part(a, ({ patience }) => patience);
+    m.expect(patience$, '^ 100ms !').toBeObservable('1 59ms 2 11ms 4', digits);
+  }),
+);
+
+const failureOf = (action$: Observable<Action>) =>
+  action$.pipe(
+    selectStatus(),
+    map(() => 'status'),
+    distinctUntilChanged(),
+    catchError((error: Error) => of(`${error.name}: ${/copy|shareNode/.exec(error.message)?.[0]}`)),
+  );
+const outcomes = { s: 'status', c: 'TypeError: copy', n: 'TypeError: shareNode' };
+
+it(
+  'it fails with the cause if roleChanged is copied or missing, and works behind other operators',
+  marbles((m) => {
+    const { a } = cluster();
+    const late = '41ms ^ 20ms !';
+    const copy$ = a.action$.pipe(map((action) => ({ ...action })));
+    const rest$ = a.action$.pipe(filter(({ type }) => type !== 'roleChanged'));
+    const shared$ = cluster(1, share).a.action$;
+    m.expect(failureOf(a.action$.pipe(tap())), late).toBeObservable('41ms s', outcomes);
+    m.expect(failureOf(copy$), late).toBeObservable('41ms (c|)', outcomes);
+    m.expect(failureOf(rest$), late).toBeObservable('44ms (n|)', outcomes);
+    m.expect(failureOf(shared$), late).toBeObservable('44ms (n|)', outcomes);
+  }),
+);
+
+it(
+  'roleChanged stays plain data',
+  marbles((m) => {
+    const { action$ } = cluster().a;
+    const plain = { type: 'roleChanged', role: 'follower', currentTerm: 0, leaderId: null };
+    const clone$ = action$.pipe(
+      filter(({ type }) => type === 'roleChanged'),
+      map((action): unknown => [action, structuredClone(action)]),
+    );
+    m.expect(clone$, '^!').toBeObservable('r', { r: [plain, plain] });
+  }),
+);
