@@ -11,8 +11,11 @@ import type { StatusTracker } from '../replica/status.js';
 import type { AppliedEvent } from '../state-machine/applied-events.js';
 import { AppliedEvents } from '../state-machine/applied-events.js';
 import type { CommandPosition } from '../state-machine/options.js';
+import type { StateMachine } from '../state-machine/state-machine.js';
 import { ReducerMachine } from './machine.js';
 import type { Replica } from './options.js';
+
+type Log = NodeView['log'] & Pick<StateMachine<unknown, never, unknown>, 'appliedPosition'>;
 
 /** What `replica` and `customReplica` return besides a `Replica`. */
 export interface ReplicaStreams<State, Command, Result> {
@@ -82,12 +85,12 @@ export function withStreams<State, Command, Result, Handle extends Replica<State
 /** A reducer machine that reports its commands, and the actions of its node. */
 class ObservedMachine<State, Command, Result> extends ReducerMachine<State, Command, Result> {
   private readonly events = new AppliedEvents<State, Command, Result>({
-    position: () => (this.isVisible ? (this.node?.log.appliedPosition ?? null) : null),
+    position: () => (this.isVisible ? (this.log?.appliedPosition ?? null) : null),
     state: () => this.state,
   });
   private readonly actions = new Subject<Action>();
   private readonly action$ = this.actions.pipe(shareNode());
-  private node: NodeView | undefined;
+  private log: Log | undefined;
   private tracker: StatusTracker | undefined;
   private reportedVersion = this.versions.active;
 
@@ -112,7 +115,8 @@ class ObservedMachine<State, Command, Result> extends ReducerMachine<State, Comm
   }
 
   override start(node: NodeView): Service {
-    this.node = node;
+    // The log is a whole state machine. `NodeView` is reachable from released types, so it stays.
+    this.log = node.log as Log;
     // `shareNode` remembers the latest actions only while it has a subscriber.
     this.action$.subscribe({ error: noop });
     const service = super.start(node);

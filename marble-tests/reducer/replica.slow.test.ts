@@ -4,12 +4,14 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { filter, firstValueFrom } from 'rxjs';
+import { filter, firstValueFrom, merge, take, toArray } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import type { HostEvent } from '../../adapters/server/events.js';
 import type { Replica, ReplicaOptions } from '../../adapters/reducer/replica.js';
 import { ConfigError } from '../../lib/config.js';
+import type { RaftStatus } from '../../lib/status.js';
+import { selectStatus } from '../../lib/status.js';
 import { ChangeRefused, CommandFailed, replica } from '../../adapters/reducer/replica.js';
 import type { NetworkEvent } from '../../adapters/network/websocket/websocket-network.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
@@ -83,6 +85,31 @@ describe('three nodes', () => {
     expect(Math.max(...added)).toBe(23);
     const back = start(leader.id);
     expect(await back.read((sum) => sum)).toBe(23);
+  });
+
+  it('each emit all commands, and show their status by their actions', async () => {
+    const all = ['a', 'b', 'c'].map((id) =>
+      replica({ id, nodes, folder: join(folder, id), reducer, initialState: 0, timeoutMs: 20_000 }),
+    );
+    running.push(...all);
+    const commands = all.map(({ applied$ }) =>
+      firstValueFrom(
+        applied$.pipe(
+          filter((event) => 'command' in event),
+          take(3),
+          toArray(),
+        ),
+      ),
+    );
+    for (const node of all) await node.dispatch(1);
+    const [first, ...others] = await Promise.all(commands);
+    expect(first).toMatchObject([1, 2, 3].map((result) => ({ command: 1, result })));
+    expect(others).toEqual([first, first]);
+    const status$ = merge(...all.map(({ action$ }) => action$.pipe(selectStatus())));
+    const isLevel = ({ peers, lastIndex }: RaftStatus) =>
+      peers.length > 0 && peers.every(({ matchIndex }) => matchIndex === lastIndex);
+    const { role, peers } = await firstValueFrom(status$.pipe(filter(isLevel)));
+    expect([role, peers.length]).toEqual(['leader', 2]);
   });
 
   it('recover their state after all were stopped', async () => {
