@@ -38,7 +38,7 @@ const timeOfRxjs = [
 ];
 
 /** Only these files of lib import rxjs. */
-const operatorFiles = ['lib/raft.ts', 'lib/loop.ts', 'lib/selectors.ts'];
+const operatorFiles = ['lib/raft.ts', 'lib/loop.ts', 'lib/selectors.ts', 'lib/status.ts'];
 
 const importsOfLib = (packages) => [
   'error',

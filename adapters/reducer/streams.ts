@@ -2,6 +2,7 @@
 import type { Observable } from 'rxjs';
 import { merge, noop, Subject } from 'rxjs';
 import type { Action } from '../../lib/action.js';
+import { ensure } from '../../lib/invariant.js';
 import { shareNode } from '../../lib/selectors.js';
 import { onEach } from '../replica/duties/duty.js';
 import type { Applied, Pieces, Service } from '../replica/machine.js';
@@ -64,7 +65,7 @@ export interface ReplicaStreams<State, Command, Result> {
    * declare const counter: ReplicaStreams<number, number, number>; // what replica(…) returns
    *
    * counter.action$.pipe(selectStatus()).subscribe(({ lastIndex, peers }) => {
-   *   for (const { id, matchIndex } of peers) console.log(`${id} lags by ${lastIndex - matchIndex}`);
+   *   for (const peer of peers) console.log(`${peer.id} lags by ${lastIndex - peer.matchIndex}`);
    * });
    * ```
    */
@@ -77,9 +78,11 @@ export function withStreams<State, Command, Result, Handle extends Replica<State
 ): Handle & ReplicaStreams<State, Command, Result> {
   let started!: StartedNode;
   const replica = start(ObservedMachine, (node) => (started = node));
-  const machine = started.node.options.machine as ObservedMachine<State, Command, Result>;
-  // `state$` has subscribed to the node before, so it emits first. A spread would lose a getter.
-  return Object.assign(replica, machine.streamsOf(started));
+  const { machine } = started.node.options;
+  ensure(machine instanceof ObservedMachine, () => 'the node runs another kind of machine');
+  const streams = machine.streamsOf(started) as ReplicaStreams<State, Command, Result>;
+  // A spread would read `state` once, instead of copying its getter.
+  return Object.assign(replica, streams);
 }
 
 /** A reducer machine that reports its commands, and the actions of its node. */
@@ -94,6 +97,7 @@ class ObservedMachine<State, Command, Result> extends ReducerMachine<State, Comm
   private tracker: StatusTracker | undefined;
   private reportedVersion = this.versions.active;
 
+  /** Call it once, after `replicaOn`, so that `state$` emits before `applied$`. */
   streamsOf({ node: { tracker } }: StartedNode): ReplicaStreams<State, Command, Result> {
     const { events, actions } = this;
     this.tracker = tracker;

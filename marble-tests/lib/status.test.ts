@@ -89,9 +89,7 @@ it(
     const other$ = part(a, (status) => peer(status, 'b')?.silentHeartbeats);
     const during = '                  39ms ^ 40ms !';
     m.cold('                          39ms c-------------h', { c: 'c', h: '' }).subscribe(cut$);
-    m.cold('                          39ms ---p').subscribe(() =>
-      a.machine.dispatch$(1).subscribe(),
-    );
+    m.cold('                          39ms ---p').subscribe(() => void a.machine.dispatch(1));
     m.expect(silence$, during).toBeObservable('39ms 0----1---2---3---4-0', digits);
     m.expect(lag$, during).toBeObservable('    39ms 0--1-----------------0', digits);
     m.expect(other$, during).toBeObservable('  39ms 0', digits);
@@ -140,9 +138,9 @@ const failureOf = (action$: Observable<Action>) =>
     selectStatus(),
     map(() => 'status'),
     distinctUntilChanged(),
-    catchError((error: Error) => of(`${error.name}: ${/copy|shareNode/.exec(error.message)?.[0]}`)),
+    catchError((error: unknown) => of(/^TypeError: .*?(copy|shareNode)/.exec(String(error))?.[1])),
   );
-const outcomes = { s: 'status', c: 'TypeError: copy', n: 'TypeError: shareNode' };
+const outcomes = { s: 'status', c: 'copy', n: 'shareNode' };
 
 it(
   'it fails with the cause if roleChanged is copied or missing, and works behind other operators',

@@ -1,6 +1,6 @@
 /** `applied$` and `action$` of a replica. */
 import type { Observable } from 'rxjs';
-import { distinctUntilChanged, map, noop, timer } from 'rxjs';
+import { distinctUntilChanged, map, mergeMap, onErrorResumeNext, timer } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { valueCodec } from '../../adapters/codec/values.js';
 import type { AppliedEvent, Replica } from '../../adapters/reducer/custom-replica.js';
@@ -38,9 +38,10 @@ describe('in a diagram', () => {
       const { node } = new ReplicaCluster(word);
       const texts = { 0: '[]', 1: '[a]', a: 'a', b: 'b', x: 'x' };
       const text$ = (id: string) => node(id).applied$.pipe(map(textOf));
-      m.cold('1s a 99ms a 99ms x 99ms x 99ms b', { a: 'a', b: 'b', x: '!' }).subscribe((letter) =>
-        node('a').dispatch$(letter, { requestId: letter }).subscribe({ error: noop }),
-      );
+      const send = (letter: string) =>
+        onErrorResumeNext(node('a').dispatch$(letter, { requestId: letter }));
+      const letter$ = m.cold('1s a 99ms a 99ms x 99ms x 99ms b', { a: 'a', b: 'b', x: '!' });
+      letter$.pipe(mergeMap(send)).subscribe();
       m.expect(text$('a'), '^ 2s !').toBeObservable('400ms 0 599ms a 199ms x 199ms b', texts);
       m.expect(text$('c'), '1150ms ^ 1s !').toBeObservable('1150ms 1 54ms x 199ms b', texts);
     }),
@@ -64,7 +65,7 @@ describe('in a diagram', () => {
       const silent$ = node('a').action$.pipe(
         selectStatus(),
         map(({ peers }) => peers.flatMap((peer) => (peer.silentHeartbeats > 2 ? [peer.id] : []))),
-        map(String),
+        map((ids) => ids.join()),
         distinctUntilChanged(),
       );
       m.expect(silent$, '^ 2s !').toBeObservable('0 1299ms c', { 0: '', c: 'c' });
@@ -93,7 +94,7 @@ describe('with fake timers', () => {
     const texts: string[] = [];
     source$.subscribe({
       next: (value) => texts.push(text(value)),
-      error: (error: Error) => texts.push(error.name),
+      error: (error: unknown) => texts.push((error as Error).name),
       complete: () => texts.push('|'),
     });
     return texts;
@@ -206,18 +207,20 @@ describe('with fake timers', () => {
       return plain.decode(bytes);
     };
     cluster = new ReplicaCluster({ ...word, ...quiet });
-    await restart('c', { codecs: { commands: { encode: plain.encode, decode } } });
+    await restart('c', { codecs: { commands: { ...plain, decode } } });
     await settle();
     const texts = follow('c');
-    await outcomeOf(Promise.all([...'azb'].map((letter) => cluster.node('a').dispatch(letter))));
+    await outcomeOf(
+      Promise.all(['a', 'z', 'b'].map((letter) => cluster.node('a').dispatch(letter))),
+    );
     await settle();
     expect(texts).toEqual(['[]', 'a', '[a]', 'b']);
   });
 
   it('without a subscriber, no command is decoded twice', async () => {
     const plain = valueCodec<string>();
-    const decode = vi.fn(plain.decode);
-    const codecs = { commands: { encode: plain.encode, decode } };
+    const decode = vi.fn((bytes: Uint8Array) => plain.decode(bytes));
+    const codecs = { commands: { ...plain, decode } };
     cluster = new ReplicaCluster({ ...word, ids: ['a'], codecs });
     const following = cluster.node('a').applied$.subscribe();
     await write('a');

@@ -1,6 +1,6 @@
 /** `applied$` of a state machine. */
 import fc from 'fast-check';
-import { map, Subject, take } from 'rxjs';
+import { concatMap, map, Subject, take } from 'rxjs';
 import { expect, it } from 'vitest';
 import { clock } from '../../adapters/clock/clock.js';
 import { memoryNetwork } from '../../adapters/network/memory-network.js';
@@ -36,7 +36,7 @@ const apply = (after: number, ...entries: string[]): Action => ({
   entries: entriesOf(
     { term: after === 0 ? 0 : 1, index: after },
     entries.map((text) =>
-      text === '' ? { type: 'term', term: 1 } : { type: 'command', command: [...text] },
+      text === '' ? { type: 'term', term: 1 } : { type: 'command', command: Array.from(text) },
     ),
   ),
 });
@@ -109,11 +109,11 @@ it(
     const { machine, action$ } = alone();
     const order: string[] = [];
     action$.subscribe();
-    m.cold('10ms d').subscribe(() => {
+    m.scheduler.schedule(() => {
       machine.applied$.subscribe((event) => order.push(`applied ${textOf(event)}`));
       machine.state$.subscribe((state) => order.push(`state ${state}`));
       machine.dispatch$('a').subscribe((result) => order.push(`result ${result}`));
-    });
+    }, 10);
     m.expect(machine.state$, '^ 20ms !').toBeObservable('0 9ms a', { 0: '', a: 'a' });
     m.flush();
     expect(order).toEqual(['applied []', 'state ', 'state a', 'applied a', 'result 1']);
@@ -127,13 +127,13 @@ it(
     const first = alone(disk);
     const run = first.action$.subscribe();
     const texts: string[] = [];
-    m.cold('10ms abcd').subscribe((letter) => first.machine.dispatch$(letter).subscribe());
-    m.cold('20ms r').subscribe(() => {
+    m.cold<string>('10ms abcd').pipe(concatMap(first.machine.dispatch$)).subscribe();
+    m.scheduler.schedule(() => {
       run.unsubscribe();
       const second = alone(disk);
       second.machine.applied$.subscribe((event) => texts.push(textOf(event)));
       second.action$.pipe(take(20)).subscribe();
-    });
+    }, 20);
     m.flush();
     expect(texts).toEqual(['[abc]', 'd']);
   }),
@@ -145,12 +145,12 @@ it(
     const { machine, action$ } = alone();
     const texts: string[] = [];
     action$.subscribe();
-    m.cold('10ms s').subscribe(() =>
+    m.scheduler.schedule(() => {
       machine.applied$.subscribe((event) => {
         texts.push(textOf(event));
-        if (texts.length < 3) machine.dispatch$('a').subscribe();
-      }),
-    );
+        if (texts.length < 3) void machine.dispatch('a');
+      });
+    }, 10);
     m.expect(machine.state$.pipe(map(() => 's')), '15ms ^!').toBeObservable('15ms s');
     m.flush();
     expect(texts).toEqual(['[]', 'a', 'a']);
@@ -195,7 +195,7 @@ it('the first marker precedes the changes of a reducer that works in place', () 
       result: letters.push(letter),
     }),
     save: (letters) => letters.join(''),
-    load: (text) => [...text],
+    load: (text) => Array.from(text),
   });
   const seen: unknown[] = [];
   applied$.subscribe((event) =>
@@ -244,7 +244,7 @@ it('each subscriber can rebuild the state, and its cursors only grow', () => {
             if (cursorOf(event) <= follower.cursor) faults.push(textOf(event));
             follower.cursor = cursorOf(event);
             if ('isSnapshot' in event) follower.state = event.state;
-            else if ('result' in event) follower.state += event.command;
+            else if ('result' in event) follower.state = `${follower.state}${event.command}`;
           });
           follower.stop = () => following.unsubscribe();
           followers.push(follower);
