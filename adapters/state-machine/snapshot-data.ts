@@ -78,6 +78,8 @@ export function withSnapshotData<State, Command, Result, Batch, Data>(
   };
   const machine = observedMachineOf({ ...settings, save, load });
   machine.state$.subscribe((state) => {
+    // For a backup. Only a state machine knows that `load` could open the seal again.
+    offerSealOf(state, immutable(), sealIfImmutable);
     if (watch.needsCopy) return;
     watch.onState(state);
     warnOnce();
@@ -139,6 +141,10 @@ function offerSealOf<T>(data: T, immutable: ImmutableCollection | null, sealOf: 
 }
 
 type SealOf = (data: unknown, immutable: ImmutableCollection) => SealedState | undefined;
+
+/** Any other state can be decoded without a state machine. */
+const sealIfImmutable: SealOf = (state, immutable) =>
+  immutableIn(state) === null ? undefined : seal(state, immutable);
 
 /** The data of the user's `save` may have no collection, or values that only its codec takes. */
 const sealIfNeeded: SealOf = (data, immutable) => {

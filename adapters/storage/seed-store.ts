@@ -1,0 +1,200 @@
+/** Starts a new cluster from a backup, or from the store of a node that has lost its majority. */
+import { defer, EMPTY, lastValueFrom, of } from 'rxjs';
+import type { StorageAction } from '../../lib/action.js';
+import type { ClusterConfig } from '../../lib/cluster-config.js';
+import { clusterOf, validateConfig } from '../../lib/cluster-config.js';
+import { ConfigError } from '../../lib/config.js';
+import type { LogEntries } from '../../lib/entries.js';
+import { emptyEntries, lastPosition } from '../../lib/entries.js';
+import type { LogPosition, NodeId, Term } from '../../lib/position.js';
+import { isSafePosition, origin } from '../../lib/position.js';
+import type { Snapshot } from '../../lib/snapshot.js';
+import type { SnapshotStore } from '../codec/snapshot-store.js';
+import { isSnapshotFile, writeSnapshot } from '../codec/snapshot-store.js';
+import { errorMessage } from '../errors.js';
+import type { Store } from './store.js';
+import { StoreError } from './store.js';
+
+/** The old cluster may have held elections that the source lacks, but not this many. */
+const skippedTerms = 2 ** 20;
+
+/** Leaves room for further terms and entries within the safe integers. */
+const maxPosition = 2 ** 51;
+
+const location = 'seedStore';
+
+type Backup<S> = Pick<Snapshot<S>, 'position' | 'data'>;
+
+interface Seed<C, S> {
+  readonly term: Term;
+  readonly snapshot: Backup<S> | null;
+  readonly entries: LogEntries<C>;
+}
+
+/**
+ * Writes the data of an old cluster into an empty store, for a new cluster of these `voters`. Seed
+ * the store of each voter from the same source. Stop all old nodes first, and give the new cluster
+ * another name: only the name keeps an old node out.
+ *
+ * The source is one of these:
+ * - A backup: the `appliedPosition` of a state machine, and as `data` its `state` of the same
+ *   moment. If you have given it a `save` of your own, `data` is what that returns for the state.
+ * - After a lost majority, the newly opened store of the node whose last entry has the highest
+ *   term, and then the highest index. All its entries are kept, because the lost nodes may have
+ *   committed them. Its content stays unchanged. Close it when all voters are seeded.
+ *
+ * The log keeps its positions, and the term rises by 2^20. Each configuration becomes `voters`, and
+ * `initialVoters` is ignored from then on. The indexes after the source are used again, so a cursor
+ * or a fencing token that is newer than the source can be told apart only by its term.
+ *
+ * It makes one write, so a crash leaves the store empty or complete. Then it closes the store. Open
+ * it again to run the node: on the used one, `loop` ends with a StoreError 'locked'.
+ *
+ *     storage action      p------        p: persist, with the snapshot, the log and the term
+ *     storage input       ---d---        d: persisted
+ *     seedStore(…)        -----(r|)      r: resolves, when the store is closed
+ *
+ * Rejects with a ConfigError for an invalid source or invalid voters. Rejects with a StoreError
+ * 'foreign' if the store has data, 'missing' if the survivor has none, 'locked' if a node has run
+ * on either since it was opened, and 'failed' if the write fails. Close both stores then.
+ *
+ * @example
+ * ```ts
+ * import { valueCodec } from 'rxraft/codec';
+ * import { seedStore } from 'rxraft/storage';
+ * import { diskStore } from 'rxraft/storage/disk';
+ *
+ * const codecs = { commands: valueCodec<readonly number[]>(), snapshots: valueCodec<number>() };
+ * const survivor = await diskStore({ ...codecs, folder: 'old/a', cluster: 'old', node: 'a' });
+ * const voters = ['a', 'b', 'c'];
+ * for (const node of voters) {
+ *   const store = await diskStore({ ...codecs, folder: `new/${node}`, cluster: 'new', node });
+ *   await seedStore(store, survivor, voters); // or a backup: { position, data }
+ * }
+ * await survivor.close();
+ * ```
+ */
+export async function seedStore<C, S>(
+  store: Store<C, S>,
+  source: Store<C, S> | { readonly position: LogPosition; readonly data: S },
+  voters: readonly NodeId[],
+): Promise<void> {
+  const config = configOf(voters);
+  requireEmpty(store, source);
+  const seed = isStore(source) ? await seedOfSurvivor(source, store) : seedOfBackup(source);
+  const { term, snapshot, entries } = seed;
+  await write(store, {
+    type: 'persist',
+    sequence: 1,
+    hardState: { currentTerm: term + skippedTerms, votedFor: null },
+    snapshot: snapshot && { position: snapshot.position, config, data: snapshot.data },
+    // Even if they are empty: a store that leaves out the snapshot must then refuse the whole write.
+    entries: { ...entries, configs: entries.configs.map(({ index }) => ({ index, config })) },
+  });
+  await store.close();
+}
+
+/** Sorted as `initialVoters` are, so that all voters get the same log. */
+function configOf(voters: unknown): ClusterConfig {
+  if (!Array.isArray(voters)) throw new ConfigError('voters', "give a list, such as ['a', 'b']");
+  const fault = validateConfig(clusterOf(voters as NodeId[]));
+  if (fault !== null) throw new ConfigError('voters', fault);
+  return clusterOf([...(voters as NodeId[])].sort());
+}
+
+function isStore<C, S>(value: Store<C, S> | Backup<S>): value is Store<C, S> {
+  const { recovered, storage } = Object(value) as Partial<Store<C, S>>;
+  return typeof storage === 'function' && typeof recovered === 'object';
+}
+
+function requireEmpty<C, S>(store: Store<C, S>, source: unknown): void {
+  if (!isStore(store)) throw new ConfigError('store', 'give an open store: await its opening');
+  if (store === source) {
+    throw new ConfigError('source', 'it is the store to be seeded: seed a new, empty store');
+  }
+  const { currentTerm, votedFor, snapshot, entries } = store.recovered;
+  if (currentTerm > 0 || votedFor || snapshot || (entries?.length ?? 0) > 0) {
+    const text = 'the store has data, so nothing was written: seed a new, empty store';
+    throw new StoreError('foreign', location, text);
+  }
+}
+
+function seedOfBackup<S>(backup: Backup<S>): Seed<never, S> {
+  const { position: given, data } = Object(backup) as Partial<Backup<S>>;
+  if (given === undefined || data === undefined) {
+    throw new ConfigError('source', 'give an open store, or a backup with position and data');
+  }
+  const { term, index } = Object(given) as LogPosition;
+  const isValid = isSafePosition({ term, index }) && (index > 0 || term === 0);
+  if (!isValid || Math.max(term, index) > maxPosition) {
+    const hint = 'give the appliedPosition of a state machine, such as { term: 2, index: 40 }';
+    throw new ConfigError('position', hint);
+  }
+  // A node that is added later would match such a position, and so never get the snapshot.
+  const position = isOfNewNode({ term, index }) ? { term: 1, index: 1 } : { term, index };
+  return { term, snapshot: { position, data }, entries: emptyEntries(position) };
+}
+
+/** A new node has an empty log, or only the entry with its `initialVoters`. */
+function isOfNewNode({ term, index }: LogPosition): boolean {
+  return term === 0 && index <= 1;
+}
+
+async function seedOfSurvivor<C, S>(
+  survivor: Store<C, S>,
+  store: Store<C, S>,
+): Promise<Seed<C, S>> {
+  await requireUnused(survivor);
+  const { currentTerm, snapshot } = survivor.recovered;
+  const entries = survivor.recovered.entries ?? emptyEntries(snapshot?.position ?? origin);
+  if (isOfNewNode(lastPosition(entries))) {
+    const text = "the surviving store has no data: check its place, or use another node's store";
+    throw new StoreError('missing', location, text);
+  }
+  const copy = snapshot && { ...snapshot, data: await copyData(snapshot.data, survivor, store) };
+  return { term: currentTerm, snapshot: copy, entries };
+}
+
+/** The result for each `storage`, because one survivor seeds several voters. */
+const checks = /* @__PURE__ */ new WeakMap<object, Promise<unknown>>();
+
+/**
+ * `recovered` lacks all that a node has written since the store was opened. A store takes only one
+ * subscription, so one without actions shows whether a node has run.
+ */
+function requireUnused<C, S>(survivor: Store<C, S>): Promise<unknown> {
+  const none$ = defer(() => (survivor.keepOpen?.(), EMPTY));
+  const check =
+    checks.get(survivor.storage) ??
+    lastValueFrom(none$.pipe(survivor.storage), { defaultValue: null }).catch((cause: unknown) => {
+      if (!(cause instanceof StoreError && cause.reason === 'locked')) throw cause;
+      const text = 'the surviving store is out of date: stop its node, and open the store again';
+      throw new StoreError('locked', location, text, { cause });
+    });
+  checks.set(survivor.storage, check);
+  return check;
+}
+
+/** The data of `saveAndLoad` only names a file in the survivor's folder. */
+async function copyData<S>(data: S, survivor: object, store: object): Promise<S> {
+  const [from, to] = [survivor, store].map(
+    (each) => (each as { readonly snapshots?: SnapshotStore<S> }).snapshots,
+  );
+  if (!isSnapshotFile(data) || from === undefined) return data;
+  if (to?.createForDigest === undefined) {
+    throw new ConfigError('store', "the survivor's snapshot is a file: seed a diskStore");
+  }
+  return writeSnapshot(from.read(data), to);
+}
+
+async function write<C, S>(store: Store<C, S>, action: StorageAction<C, S>): Promise<void> {
+  const failed = (reason: string, options?: ErrorOptions): StoreError => {
+    const hint = 'check that it can write, and that it can encode the snapshot and the commands';
+    const text = `the store has not saved the data (${reason}): ${hint}`;
+    return new StoreError('failed', location, text, options);
+  };
+  const answer = await lastValueFrom(of(action).pipe(store.storage)).catch((cause: unknown) => {
+    throw cause instanceof StoreError ? cause : failed(errorMessage(cause), { cause });
+  });
+  if (answer.skippedSnapshot !== undefined) throw failed('it has skipped the snapshot');
+}
