@@ -48,6 +48,27 @@ recovered. Then give --after-index the highest index that it may have reached.
 To get an index from a lock token, divide the token by 4096.
 `;
 
+const kindsOfRecover = `This command is for replica(), apps and key-value stores. If your program opens
+diskStore itself, as with loop, call seedStore of 'rxraft/storage' instead.
+`;
+
+const kindsOfResync = `This command is for replica(), apps and key-value stores. A node on loop would
+vote with an empty log, so replace such a node by one with a new id instead.
+`;
+
+const bareResyncWarning = `Warning: a program that opens diskStore itself has written this folder.
+A node on loop would now vote with an empty log, which can lose acknowledged
+commands. Do not start it on this folder. Start it on the folder with the old
+files, or replace it by a node with a new id, with changeConfig.
+`;
+
+const resyncSteps = `Start the node again: it gets the data from the other nodes. They must be a
+majority without it, so resync only one node at a time.
+The folder below has the old files. Delete it when the node has all data.
+You can undo this until the node prints "gets its data": stop the node,
+delete identity-* in that folder, and start the node with it as --data.
+`;
+
 const recoverHelp = `
 Stop the remaining nodes, and run this on each. It shows the last log entry of
 the folder, and asks before it changes anything. Confirm only on the node with
@@ -55,7 +76,8 @@ the highest term, and among equal terms, the highest index.
 
 For an app, answer no, and give that folder to rxraft restore --hold instead,
 so that no task runs again before you have checked it.
-`;
+
+${kindsOfRecover}`;
 
 export function addBackupCommands(program: Command): void {
   client(program, 'backup', 'Write all data of the cluster to a file, while it runs.')
@@ -80,17 +102,15 @@ export function addBackupCommands(program: Command): void {
     .command('resync')
     .description('Make a stopped node get all data from the others again.')
     .requiredOption('--data <folder>', 'folder of the node; its files are kept in a subfolder')
+    .addHelpText('after', `\n${kindsOfResync}`)
     .action(async ({ data }: { readonly data: string }) => {
       const { setDataAside } = await import('../server/resync.js');
       await interruptible(async () => {
-        const copy = await setDataAside(resolve(data));
-        process.stdout.write(
-          'Start the node again: it gets the data from the other nodes. They must be a\n' +
-            'majority without it, so resync only one node at a time.\n' +
-            'The folder below has the old files. Delete it when the node has all data.\n' +
-            'You can undo this until the node prints "gets its data": stop the node,\n' +
-            `delete identity-* in that folder, and start the node with it as --data.\n${copy}\n`,
-        );
+        const { copy, kind } = await setDataAside(resolve(data));
+        if (kind === 'bare') process.stderr.write(bareResyncWarning);
+        if (kind === 'unknown') process.stdout.write(kindsOfResync);
+        const steps = kind === 'bare' ? 'The folder below has the old files.\n' : resyncSteps;
+        process.stdout.write(`${steps}${copy}\n`);
       });
     });
   newCluster(program, 'restore', 'Make a new cluster of one node from a backup or an archive.')
@@ -134,12 +154,14 @@ async function recover(
   signal: AbortSignal,
 ): Promise<void> {
   const folder = resolve(flags.data);
-  const { withStoppedNode } = await import('../server/new-cluster.js');
+  const { requireReplica, withStoppedNode } = await import('../server/new-cluster.js');
   const { planRecovery } = await import('../server/recovery.js');
   await withStoppedNode(folder, async (node) => {
+    const kind = await requireReplica(folder, node);
     const cluster = nameOf(flags, node.cluster);
     signal.throwIfAborted();
     process.stdout.write(warning(folder, node));
+    if (kind === 'unknown') process.stdout.write(`${kindsOfRecover}\n`);
     if (!isConfirmed && !(await isYes(process.stdin, signal))) {
       throw new InputError('nothing was changed');
     }

@@ -77,12 +77,13 @@ export function addRehearseCommand(program: Command): void {
 }
 
 async function rehearseReducer(data: string, reducer: string): Promise<void> {
-  const { withStoppedNode } = await import('../server/new-cluster.js');
+  const { requireReplica, withStoppedNode } = await import('../server/new-cluster.js');
   const { rehearse } = await import('../reducer/checks/rehearsal.js');
   const options = await optionsIn(reducer);
   // The reducers run without the lock, so that Ctrl-C can end them at once.
   const state = await interruptible((signal) =>
     withStoppedNode(resolve(data), async (node) => {
+      await requireReplica(resolve(data), node);
       const pieces: Uint8Array[] = [];
       for await (const piece of node.state.pieces) {
         signal.throwIfAborted();

@@ -32,6 +32,8 @@ import { lengthsOnly, streamEntries } from '../storage/disk/log-stream.js';
 import { recoverLog } from '../storage/disk/log-recovery.js';
 import { SnapshotFiles } from '../storage/disk/snapshot-files.js';
 import { StoreError } from '../storage/store.js';
+import type { FolderKind } from './folder-kind.js';
+import { bareFolderText, kindOfFolder } from './folder-kind.js';
 import type { SourcePosition } from './start-position.js';
 import { startPosition } from './start-position.js';
 import { renameFile } from '../storage/disk/system.js';
@@ -157,6 +159,8 @@ export interface StoppedNode {
   /** The newest members that its log has. */
   readonly config: ClusterConfig;
   readonly writtenAt: Date;
+  /** May read the whole log. */
+  readonly kind: () => Promise<FolderKind>;
   /** The snapshot at `position`, and the entries after it. Both are read on demand. */
   readonly state: {
     readonly position: LogPosition;
@@ -194,10 +198,19 @@ export async function withStoppedNode<T>(
       pieces,
       entries: streamEntries(entries, reader),
     };
-    return await use({ id, cluster, last, term, config, writtenAt, state });
+    const kind = (): Promise<FolderKind> =>
+      kindOfFolder(folder, snapshot?.data, streamEntries(entries, reader));
+    return await use({ id, cluster, last, term, config, writtenAt, kind, state });
   } finally {
     await lock.release();
   }
+}
+
+/** Rejects with a StoreError if the folder is certainly not that of a replica. */
+export async function requireReplica(folder: string, node: StoppedNode): Promise<FolderKind> {
+  const kind = await node.kind();
+  if (kind === 'bare') throw new StoreError('foreign', folder, bareFolderText);
+  return kind;
 }
 
 export function noData(folder: string): StoreError {

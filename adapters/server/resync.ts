@@ -8,22 +8,28 @@ import { lockFolder } from '../storage/disk/folder-lock.js';
 import { syncFolder, writeLostPosition } from '../storage/disk/folder.js';
 import { removeRecordsFile } from '../storage/disk/records-file.js';
 import { StoreError } from '../storage/store.js';
+import type { FolderKind } from './folder-kind.js';
+import { hasReplicaMarks } from './folder-kind.js';
 import { keepOldFiles, noData, withStoppedNode } from './new-cluster.js';
 import { removeRecoveryPlan } from './recovery.js';
 
 /**
- * Moves the files of a stopped node into a subfolder, and resolves with its path. They may be
- * damaged. Rejects with a StoreError if the node runs, has no data, or is needed for a majority.
+ * Moves the files of a stopped node into a subfolder, and resolves with its path as `copy`. They may
+ * be damaged. Rejects with a StoreError if the node runs, has no data, or is needed for a majority.
  */
-export async function setDataAside(folder: string): Promise<string> {
+export async function setDataAside(folder: string): Promise<{ copy: string; kind: FolderKind }> {
   await rejectUnmigrated(folder);
   const names = existsSync(folder) ? await readdir(folder) : [];
   if (!names.some((name) => /^(log-|snapshot-|acknowledged)/.test(name))) throw noData(folder);
-  const node = await withStoppedNode(folder, async (each) => each).catch(() => null);
+  const node = await withStoppedNode(folder, async (each) => ({
+    ...each,
+    kind: await each.kind(),
+  })).catch(() => null);
   if (node?.config.voters.includes(node.id) === true && node.config.voters.length < 3) {
     const text = 'the cluster has no majority without this node, so it must keep its data';
     throw new StoreError('failed', folder, text);
   }
+  const kind = node?.kind ?? ((await hasReplicaMarks(folder)) ? 'replica' : 'unknown');
   const lock = await lockFolder(folder);
   try {
     const { old, copy } = await keepOldFiles(folder);
@@ -34,7 +40,7 @@ export async function setDataAside(folder: string): Promise<string> {
     await removeRecordsFile(folder);
     for (const name of old) if (!name.startsWith('lost-')) await rm(join(folder, name));
     await syncFolder(folder);
-    return copy;
+    return { copy, kind };
   } finally {
     await lock.release();
   }
