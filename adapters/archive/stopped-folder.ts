@@ -10,7 +10,7 @@ import { origin } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
 import { errorMessage } from '../errors.js';
 import { initialSnapshot } from '../replica/state/snapshot-head.js';
-import { bareFolderText, kindOfFolder } from '../server/folder-kind.js';
+import { isUnreadable, kindOfFolder, unreadableText } from '../server/folder-kind.js';
 import { readAcknowledged } from '../storage/disk/acknowledged.js';
 import { holderOf } from '../storage/disk/folder-lock.js';
 import type { SnapshotFile } from '../storage/disk/log-blocks.js';
@@ -56,7 +56,7 @@ async function readFolder(folder: string, warn: Warn, takesAll: boolean): Promis
   const { content, reader } = await recoverLog({ ...owner, folder, commands: lengthsOnly }, number);
   const entries = content.log.entries();
   const kind = await kindOfFolder(folder, content.snapshot?.data, streamEntries(entries, reader));
-  if (kind === 'bare') throw new ArchiveError(folder, bareFolderText);
+  if (isUnreadable(kind)) throw new ArchiveError(folder, unreadableText);
   const base = await baseOf(folder, owner.cluster, content.snapshot);
   const last = takesAll
     ? content.last.index

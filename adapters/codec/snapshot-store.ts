@@ -10,7 +10,7 @@ import { joinBytes } from './containers.js';
 import type { ImmutableCollection } from './immutable.js';
 import { isolated } from './isolation.js';
 import { encodePieces, PiecesDecoder } from './pieces.js';
-import { stateCodec } from './state-codec.js';
+import { snapshotCodec } from './state-codec.js';
 import type { Codec } from './values.js';
 import { DecodeError, refusal } from './values.js';
 
@@ -175,7 +175,7 @@ const chunkBytes = 256 << 10;
 
 /** `S` is the data itself. The codec encodes it as a whole for each transfer to another node. */
 export function encodedSnapshots<S>(codec: Codec<S>): SnapshotStore<S> {
-  const states = isolated(stateCodec(codec));
+  const states = isolated(snapshotCodec(codec));
   const store: SnapshotStore<S> = {
     create: () => {
       const parts: Uint8Array[] = [];

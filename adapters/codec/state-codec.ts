@@ -3,17 +3,18 @@
  * keep their bytes. Other states, such as those with a Map, are one of the `heads` and the
  * list of their pieces.
  */
-import { joinBytes } from './containers.js';
+import { joinBytes, noImmutable } from './containers.js';
 import { validateRestorable } from './freeze.js';
 import type { ImmutableCollection } from './immutable.js';
+import { findImmutable } from './immutable.js';
 import { trusted } from './isolation.js';
 import { DecodeError, packTemporary, unpackList } from './message-pack.js';
 import type { PiecesOptions } from './pieces.js';
 import { encodePieces, PiecesDecoder } from './pieces.js';
 import type { SealedState } from './sealed-state.js';
-import { isSealed, sealedIfOffered } from './sealed-state.js';
+import { isSealed, loadableStates, sealedIfOffered } from './sealed-state.js';
 import type { Codec } from './values.js';
-import { optionsOfValueCodec, refusal } from './values.js';
+import { isRefusal, optionsOfValueCodec, refusal } from './values.js';
 
 /** MessagePack never uses this byte. */
 const marker = 0xc1;
@@ -33,6 +34,10 @@ const headOf = (bytes: Uint8Array): readonly number[] =>
  * codec as it is. Use it for the snapshots in a store or a network of your own: those of rxraft
  * already do. A state with collections of `immutable` stays encoded until `stateMachine` loads it.
  *
+ * It also encodes the state of a running `stateMachine`, as a backup for `seedStore`. Give it the
+ * whole state, not a copy or an object around it. If the state machine has a `save` of your own,
+ * encode what that returns: plain data, or the `snapshot.data` of a `persist` action.
+ *
  * @example
  * ```ts
  * import { stateCodec, valueCodec } from 'rxraft/codec';
@@ -42,6 +47,27 @@ const headOf = (bytes: Uint8Array): readonly number[] =>
  * ```
  */
 export function stateCodec<S>(codec: Codec<S>): Codec<S> {
+  const states = snapshotCodec(codec);
+  if (states === codec) return codec;
+  const encode = (data: S): Uint8Array => {
+    try {
+      return states.encode(data);
+    } catch (error) {
+      if (!isRefusal(error) || !(error as Error).message.endsWith(noImmutable)) throw error;
+      const immutable = loadableStates.has(data as object) ? findImmutable(data) : null;
+      if (immutable !== null) return states.encode(seal(data, immutable) as S);
+      throw refusal(
+        `${noImmutable}. If it has one, encode the state of a stateMachine itself, not a copy or ` +
+          'an object around it. With a save of your own, encode what that returns as plain data, ' +
+          'or the snapshot.data of a persist action. For a replica, use rxraft backup',
+      );
+    }
+  };
+  return trusted({ ...states, encode });
+}
+
+/** `stateCodec` for snapshots only. A page with a room does not need the part for backups. */
+export function snapshotCodec<S>(codec: Codec<S>): Codec<S> {
   const options = optionsOfValueCodec(codec);
   if (options === undefined) return codec;
   const { bytes: limit = Infinity } = options;

@@ -1,29 +1,37 @@
 /**
- * Tells the folder of a node that rxraft has assembled from that of a program that opens `diskStore`
- * itself. Both have the same files, but the commands of `rxraft` can read only the first kind.
+ * Tells the folder of a node that rxraft has assembled from that of a program that opens
+ * `diskStore` itself. Both have the same files, but the commands of `rxraft` read only the first.
  */
-import { readdir } from 'node:fs/promises';
 import type { PositionedEntry } from '../../lib/entries.js';
 import { unpackList } from '../codec/message-pack.js';
 import { newestLogFormat, snapshotFormats } from '../replica/formats.js';
 import { isVersion, unpackBatch } from '../replica/requests/command-log.js';
 import { headOf } from '../replica/state/snapshot-head.js';
+import { readAcknowledged } from '../storage/disk/acknowledged.js';
+import { hasReplicaMarks } from '../storage/disk/copy-detection.js';
 import type { LoggedFile } from '../storage/disk/log-blocks.js';
 import { SnapshotFiles } from '../storage/disk/snapshot-files.js';
 
-/** `replica`: also a key-value store or an app. `bare`: `loop`, or `customReplica` with a codec. */
-export type FolderKind = 'replica' | 'bare' | 'unknown';
+export type FolderKind =
+  /** `replica()`, a key-value store or an app. */
+  | 'replica'
+  /** `customReplica` or a room. */
+  | 'custom'
+  /** `loop`. */
+  | 'bare'
+  /** It has no commands, is damaged, or may be from a later release. */
+  | 'unknown';
 
-export const bareFolderText =
+/** Whether the commands of `rxraft` certainly can't read such a folder. */
+export function isUnreadable(kind: FolderKind): boolean {
+  return kind === 'bare' || kind === 'custom';
+}
+
+export const unreadableText =
   'a program that opens diskStore itself has written it, and this command is only for replica(), ' +
   "apps and key-value stores. To make a new cluster from it, call seedStore of 'rxraft/storage'";
 
-/** Only a replica saves these marks. A copy that `resync` has set aside has `identity-0-0-0`. */
-export async function hasReplicaMarks(folder: string): Promise<boolean> {
-  return (await readdir(folder)).some((name) => /^(identity-(?!0-0-0$)|incarnation-)/.test(name));
-}
-
-/** Any sign of a replica decides. A folder that has no commands, or is damaged, is `unknown`. */
+/** Any sign of a replica decides, so that no folder of one is refused. Never rejects. */
 export async function kindOfFolder(
   folder: string,
   snapshot: LoggedFile | undefined,
@@ -32,18 +40,27 @@ export async function kindOfFolder(
   try {
     if (await hasReplicaMarks(folder)) return 'replica';
     // A replica writes the files of its snapshots itself.
-    if (snapshot?.codec !== undefined) return 'bare';
-    let kind = snapshot ? await kindOfSnapshot(folder, snapshot) : 'unknown';
-    for await (const { entry } of entries) {
-      if (kind === 'replica') break;
-      const next = entry.type === 'command' ? kindOfBatch(entry.command) : 'unknown';
-      if (next !== 'unknown') kind = next;
-    }
-    return kind;
+    const kind = snapshot?.codec ? 'bare' : await kindOfContent(folder, snapshot, entries);
+    // A program on `loop` does not check its replay.
+    return kind === 'bare' && (await readAcknowledged(folder)).marks ? 'custom' : kind;
   } catch {
     // The command reports the damage if it needs that part.
     return 'unknown';
   }
+}
+
+async function kindOfContent(
+  folder: string,
+  snapshot: LoggedFile | undefined,
+  entries: AsyncIterable<PositionedEntry<Uint8Array>>,
+): Promise<FolderKind> {
+  let kind = snapshot ? await kindOfSnapshot(folder, snapshot) : 'unknown';
+  for await (const { entry } of entries) {
+    if (kind === 'replica') break;
+    const next = entry.type === 'command' ? kindOfBatch(entry.command) : 'unknown';
+    if (next !== 'unknown') kind = next;
+  }
+  return kind;
 }
 
 async function kindOfSnapshot(folder: string, snapshot: LoggedFile): Promise<FolderKind> {

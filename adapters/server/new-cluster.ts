@@ -33,7 +33,7 @@ import { recoverLog } from '../storage/disk/log-recovery.js';
 import { SnapshotFiles } from '../storage/disk/snapshot-files.js';
 import { StoreError } from '../storage/store.js';
 import type { FolderKind } from './folder-kind.js';
-import { bareFolderText, kindOfFolder } from './folder-kind.js';
+import { isUnreadable, kindOfFolder, unreadableText } from './folder-kind.js';
 import type { SourcePosition } from './start-position.js';
 import { startPosition } from './start-position.js';
 import { renameFile } from '../storage/disk/system.js';
@@ -209,7 +209,7 @@ export async function withStoppedNode<T>(
 /** Rejects with a StoreError if the folder is certainly not that of a replica. */
 export async function requireReplica(folder: string, node: StoppedNode): Promise<FolderKind> {
   const kind = await node.kind();
-  if (kind === 'bare') throw new StoreError('foreign', folder, bareFolderText);
+  if (isUnreadable(kind)) throw new StoreError('foreign', folder, unreadableText);
   return kind;
 }
 

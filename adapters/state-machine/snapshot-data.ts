@@ -7,7 +7,7 @@ import { copyIfBytes, copyToDecode } from '../codec/isolation.js';
 import { classWithMethods } from '../codec/lost-class.js';
 import { isPromise, isRecord } from '../codec/realms.js';
 import type { SealedState } from '../codec/sealed-state.js';
-import { isSealed, offerSeal } from '../codec/sealed-state.js';
+import { isSealed, loadableStates, offerSeal } from '../codec/sealed-state.js';
 import { inPieces, isSnapshotFile, storeOfSaveAndLoad } from '../codec/snapshot-store.js';
 import { seal, sealSaved, unseal } from '../codec/state-codec.js';
 import { copyState } from './copy-state.js';
@@ -78,8 +78,7 @@ export function withSnapshotData<State, Command, Result, Batch, Data>(
   };
   const machine = observedMachineOf({ ...settings, save, load });
   machine.state$.subscribe((state) => {
-    // For a backup. Only a state machine knows that `load` could open the seal again.
-    offerSealOf(state, immutable(), sealIfImmutable);
+    if (immutable() !== null && isObject(state)) loadableStates.add(state);
     if (watch.needsCopy) return;
     watch.onState(state);
     warnOnce();
@@ -141,10 +140,6 @@ function offerSealOf<T>(data: T, immutable: ImmutableCollection | null, sealOf: 
 }
 
 type SealOf = (data: unknown, immutable: ImmutableCollection) => SealedState | undefined;
-
-/** Any other state can be decoded without a state machine. */
-const sealIfImmutable: SealOf = (state, immutable) =>
-  immutableIn(state) === null ? undefined : seal(state, immutable);
 
 /** The data of the user's `save` may have no collection, or values that only its codec takes. */
 const sealIfNeeded: SealOf = (data, immutable) => {

@@ -11,7 +11,7 @@ import type { LogIndex, LogPosition, NodeId } from '../../lib/position.js';
 import { origin } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
 import { unpackEntries, unpackSnapshot } from '../codec/entries.js';
-import { stateCodec } from '../codec/state-codec.js';
+import { snapshotCodec } from '../codec/state-codec.js';
 import { byteCodec, valueCodec } from '../codec/values.js';
 import { errorMessage } from '../errors.js';
 import { invalidWrite, storeOf } from './group-commit.js';
@@ -90,7 +90,7 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
   const { where, cluster, node } = place;
   const { recovered, writer: firstWriter, isNew } = await recover(backend, place);
   let writer = firstWriter;
-  const states = stateCodec(place.snapshots);
+  const states = snapshotCodec(place.snapshots);
   const lost = await backend.get(lostKey);
   const saved = lost === undefined ? null : openLost(lost, `${where}, lost`);
   const generation = recovered.generation + 1;
@@ -289,7 +289,7 @@ async function readSnapshot<C, S>(
   if (number !== snapshotBatch) {
     throw missing(where, `the snapshot is of batch ${number}, not of ${snapshotBatch}`);
   }
-  return decoded(() => unpackSnapshot(body, stateCodec(snapshots)), location);
+  return decoded(() => unpackSnapshot(body, snapshotCodec(snapshots)), location);
 }
 
 /** Reads the records in order. Each replaces the entries that it overlaps. */

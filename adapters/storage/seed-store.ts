@@ -9,9 +9,9 @@ import { emptyEntries, lastPosition } from '../../lib/entries.js';
 import type { LogPosition, NodeId, Term } from '../../lib/position.js';
 import { isSafePosition, origin } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
-import type { SnapshotStore } from '../codec/snapshot-store.js';
 import { isSnapshotFile, writeSnapshot } from '../codec/snapshot-store.js';
 import { errorMessage } from '../errors.js';
+import type { DiskStore } from './disk/disk-store.js';
 import type { Store } from './store.js';
 import { StoreError } from './store.js';
 
@@ -24,6 +24,9 @@ const maxPosition = 2 ** 51;
 const location = 'seedStore';
 
 type Backup<S> = Pick<Snapshot<S>, 'position' | 'data'>;
+
+/** A `diskStore` has more than the contract. */
+type AnyStore<C, S> = Store<C, S> & Partial<Pick<DiskStore<C, S>, 'snapshots' | 'isOfReplica'>>;
 
 interface Seed<C, S> {
   readonly term: Term;
@@ -38,10 +41,12 @@ interface Seed<C, S> {
  *
  * The source is one of these:
  * - A backup: the `appliedPosition` of a state machine, and as `data` its `state` of the same
- *   moment. If you have given it a `save` of your own, `data` is what that returns for the state.
+ *   moment. `stateCodec` converts that state to bytes and back. If the state machine has a `save`
+ *   of your own, `data` must be what that returns, because `load` gets it.
  * - After a lost majority, the newly opened store of the node whose last entry has the highest
  *   term, and then the highest index. All its entries are kept, because the lost nodes may have
- *   committed them. Its content stays unchanged. Close it when all voters are seeded.
+ *   committed them. Its content stays unchanged. Close it when all voters are seeded. It may be
+ *   of a `customReplica` too. For the folder of a `replica()`, use `rxraft recover` instead.
  *
  * The log keeps its positions, and the term rises by 2^20. Each configuration becomes `voters`, and
  * `initialVoters` is ignored from then on. The indexes after the source are used again, so a cursor
@@ -88,7 +93,7 @@ export async function seedStore<C, S>(
     sequence: 1,
     hardState: { currentTerm: term + skippedTerms, votedFor: null },
     snapshot: snapshot && { position: snapshot.position, config, data: snapshot.data },
-    // Even if they are empty: a store that leaves out the snapshot must then refuse the whole write.
+    // Also if they are empty: a store that skips the snapshot must then refuse the whole write.
     entries: { ...entries, configs: entries.configs.map(({ index }) => ({ index, config })) },
   });
   await store.close();
@@ -141,9 +146,14 @@ function isOfNewNode({ term, index }: LogPosition): boolean {
 }
 
 async function seedOfSurvivor<C, S>(
-  survivor: Store<C, S>,
-  store: Store<C, S>,
+  survivor: AnyStore<C, S>,
+  store: AnyStore<C, S>,
 ): Promise<Seed<C, S>> {
+  // Its state names the disks of the old members, so the new nodes could wait for those.
+  if (await survivor.isOfReplica?.()) {
+    const hint = 'it is the folder of replica(), an app or a key-value store: use rxraft recover';
+    throw new ConfigError('source', hint);
+  }
   await requireUnused(survivor);
   const { currentTerm, snapshot } = survivor.recovered;
   const entries = survivor.recovered.entries ?? emptyEntries(snapshot?.position ?? origin);
@@ -176,10 +186,11 @@ function requireUnused<C, S>(survivor: Store<C, S>): Promise<unknown> {
 }
 
 /** The data of `saveAndLoad` only names a file in the survivor's folder. */
-async function copyData<S>(data: S, survivor: object, store: object): Promise<S> {
-  const [from, to] = [survivor, store].map(
-    (each) => (each as { readonly snapshots?: SnapshotStore<S> }).snapshots,
-  );
+async function copyData<C, S>(
+  data: S,
+  { snapshots: from }: AnyStore<C, S>,
+  { snapshots: to }: AnyStore<C, S>,
+): Promise<S> {
   if (!isSnapshotFile(data) || from === undefined) return data;
   if (to?.createForDigest === undefined) {
     throw new ConfigError('store', "the survivor's snapshot is a file: seed a diskStore");

@@ -8,7 +8,7 @@
 import { Observable, from, map } from 'rxjs';
 import type { NodeId } from '../../../lib/position.js';
 import { warnOfExtensions } from '../../codec/extensions.js';
-import { stateCodec } from '../../codec/state-codec.js';
+import { snapshotCodec } from '../../codec/state-codec.js';
 import type { Codec } from '../../codec/values.js';
 import { withWarnings } from '../lasting-faults.js';
 import type { ChannelNetwork } from './assemble.js';
@@ -59,7 +59,7 @@ export function channelNetwork<C, S>(options: ChannelNetworkOptions<C, S>): Chan
 /** With the files of a `diskStore`, a cluster works until a node needs a snapshot. */
 function snapshotCodecOf<C, S>({ id, snapshots }: ChannelNetworkOptions<C, S>): Codec<S> {
   if (!('describe' in Object(snapshots)) || 'encode' in Object(snapshots))
-    return stateCodec(snapshots);
+    return snapshotCodec(snapshots);
   const fault =
     "channelNetwork can't send files: pass a codec such as valueCodec(), here and to diskStore";
   console.warn(`rxraft: a node that falls far behind ${id} will stay behind, because ${fault}`);

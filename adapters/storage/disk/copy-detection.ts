@@ -46,6 +46,11 @@ export async function saveIdentity(folder: string, generation: number): Promise<
   await syncFolder(folder);
 }
 
+/** Only `replica()` and the nodes built on it save these marks. `markAsCopy` alone is no sign. */
+export async function hasReplicaMarks(folder: string): Promise<boolean> {
+  return (await readdir(folder)).some((name) => /^(identity-(?!0-0-0$)|incarnation-)/.test(name));
+}
+
 async function identitiesIn(folder: string): Promise<string[]> {
   return (await readdir(folder)).filter((name) => name.startsWith('identity-'));
 }

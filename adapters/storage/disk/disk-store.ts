@@ -31,7 +31,7 @@ import {
   syncFolder,
   writeLostPosition,
 } from './folder.js';
-import { isCopy, markAsCopy, saveIdentity } from './copy-detection.js';
+import { hasReplicaMarks, isCopy, markAsCopy, saveIdentity } from './copy-detection.js';
 import type { SnapshotFile } from './log-blocks.js';
 import { recoverLog } from './log-recovery.js';
 import type { VoteMarks } from './vote-marks.js';
@@ -88,6 +88,8 @@ export interface DiskStore<C, S = SnapshotFile> extends Store<C, S> {
   readonly markAsCopy: () => Promise<void>;
   /** Makes this folder the original. Rejects with a StoreError. */
   readonly saveIdentity: () => Promise<void>;
+  /** @internal Whether `replica()` has run on the folder. Rejects with a StoreError. */
+  readonly isOfReplica?: () => Promise<boolean>;
 }
 
 /**
@@ -261,5 +263,6 @@ async function openStore<C, S>(
     isCopy: () => isCopy(folder).catch(fail),
     markAsCopy: () => markAsCopy(folder).catch(fail),
     saveIdentity: () => saveIdentity(folder, generation).catch(fail),
+    isOfReplica: () => hasReplicaMarks(folder).catch(fail),
   };
 }

@@ -18,7 +18,7 @@ import {
   outgoingOf,
   writeSnapshot,
 } from '../../codec/snapshot-store.js';
-import { stateCodec } from '../../codec/state-codec.js';
+import { snapshotCodec } from '../../codec/state-codec.js';
 import type { Codec } from '../../codec/values.js';
 import { valueCodec } from '../../codec/values.js';
 import { errorMessage } from '../../errors.js';
@@ -114,7 +114,7 @@ export class EncodedFiles<S> extends SnapshotFiles {
   }
 
   private codecOf(given: Codec<S> | undefined): Codec<S> {
-    return stateCodec(given ?? valueCodec<S>());
+    return snapshotCodec(given ?? valueCodec<S>());
   }
 }
 
