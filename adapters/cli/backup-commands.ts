@@ -48,11 +48,13 @@ recovered. Then give --after-index the highest index that it may have reached.
 To get an index from a lock token, divide the token by 4096.
 `;
 
-const kindsOfRecover = `This command is for replica(), apps and key-value stores. If your program opens
+const kindsOfRecover = `\
+This command is for replica(), apps and key-value stores. If your program opens
 diskStore itself, as with loop, call seedStore of 'rxraft/storage' instead.
 `;
 
-const kindsOfResync = `This command is for replica(), apps and key-value stores. A node on loop would
+const kindsOfResync = `\
+This command is for replica(), apps and key-value stores. A node on loop would
 vote with an empty log, so replace such a node by one with a new id instead.
 `;
 

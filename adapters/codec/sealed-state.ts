@@ -12,7 +12,7 @@ export interface SealedState {
 const seals = /* @__PURE__ */ shared('seals', new WeakMap<object, () => SealedState | undefined>());
 
 /** The states of each `stateMachine` that could open them if they were sealed. For backups. */
-export const loadableStates = /* @__PURE__ */ shared('loadableStates', new WeakSet<object>());
+export const loadableStates = /* @__PURE__ */ shared('loadableStates', new WeakSet());
 
 type Open = (sealed: SealedState) => unknown;
 

@@ -12,7 +12,7 @@ import { DecodeError, packTemporary, unpackList } from './message-pack.js';
 import type { PiecesOptions } from './pieces.js';
 import { encodePieces, PiecesDecoder } from './pieces.js';
 import type { SealedState } from './sealed-state.js';
-import { isSealed, loadableStates, sealedIfOffered } from './sealed-state.js';
+import { isSealed, loadableStates, offerSeal, sealedIfOffered } from './sealed-state.js';
 import type { Codec } from './values.js';
 import { isRefusal, optionsOfValueCodec, refusal } from './values.js';
 
@@ -110,6 +110,19 @@ export function sealSaved(data: unknown, immutable: ImmutableCollection): Sealed
 export function unseal(sealed: SealedState, immutable: ImmutableCollection | null): unknown {
   return decodeState(sealed.$sealedState, { immutable });
 }
+
+/** Returns the data. A copy that is opened from its seal gets the same offer. */
+export function offerSealOf<T>(data: T, immutable: ImmutableCollection | null, sealOf: SealOf): T {
+  if (immutable === null || typeof data !== 'object' || data === null) return data;
+  offerSeal(
+    data,
+    () => sealOf(data, immutable),
+    (sealed) => offerSealOf(unseal(sealed, immutable), immutable, sealOf),
+  );
+  return data;
+}
+
+export type SealOf = (data: unknown, immutable: ImmutableCollection) => SealedState | undefined;
 
 function encodeState(state: unknown, options: PiecesOptions, head: readonly number[]): Uint8Array {
   const visit = (value: unknown): void => {

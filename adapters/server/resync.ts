@@ -14,8 +14,9 @@ import { keepOldFiles, noData, withStoppedNode } from './new-cluster.js';
 import { removeRecoveryPlan } from './recovery.js';
 
 /**
- * Moves the files of a stopped node into a subfolder, and resolves with its path as `copy`. They may
- * be damaged. Rejects with a StoreError if the node runs, has no data, or is needed for a majority.
+ * Moves the files of a stopped node into a subfolder, and resolves with its path as `copy`. They
+ * may be damaged. Rejects with a StoreError if the node runs, has no data, or is needed for a
+ * majority.
  */
 export async function setDataAside(folder: string): Promise<{ copy: string; kind: FolderKind }> {
   await rejectUnmigrated(folder);

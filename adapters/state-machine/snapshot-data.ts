@@ -6,10 +6,10 @@ import { findImmutable, immutableIn } from '../codec/immutable.js';
 import { copyIfBytes, copyToDecode } from '../codec/isolation.js';
 import { classWithMethods } from '../codec/lost-class.js';
 import { isPromise, isRecord } from '../codec/realms.js';
-import type { SealedState } from '../codec/sealed-state.js';
-import { isSealed, loadableStates, offerSeal } from '../codec/sealed-state.js';
+import { isSealed, loadableStates } from '../codec/sealed-state.js';
 import { inPieces, isSnapshotFile, storeOfSaveAndLoad } from '../codec/snapshot-store.js';
-import { seal, sealSaved, unseal } from '../codec/state-codec.js';
+import type { SealOf } from '../codec/state-codec.js';
+import { offerSealOf, seal, sealSaved, unseal } from '../codec/state-codec.js';
 import { copyState } from './copy-state.js';
 import { isObject, MutationWatch, sample, whole } from './mutation-watch.js';
 import type { StateMachineOptions, StateMachineSettings } from './options.js';
@@ -127,19 +127,6 @@ function mapResult<T>(result: T | Promise<T>, convert: (value: T) => T): T | Pro
     result.then((value) => use(convert(value)), fail);
   return { then } as Promise<T>;
 }
-
-/** Returns the data. A copy that is opened from its seal gets the same offer. */
-function offerSealOf<T>(data: T, immutable: ImmutableCollection | null, sealOf: SealOf): T {
-  if (immutable === null || !isObject(data)) return data;
-  offerSeal(
-    data,
-    () => sealOf(data, immutable),
-    (sealed) => offerSealOf(unseal(sealed, immutable), immutable, sealOf),
-  );
-  return data;
-}
-
-type SealOf = (data: unknown, immutable: ImmutableCollection) => SealedState | undefined;
 
 /** The data of the user's `save` may have no collection, or values that only its codec takes. */
 const sealIfNeeded: SealOf = (data, immutable) => {

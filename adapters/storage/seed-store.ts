@@ -9,7 +9,9 @@ import { emptyEntries, lastPosition } from '../../lib/entries.js';
 import type { LogPosition, NodeId, Term } from '../../lib/position.js';
 import { isSafePosition, origin } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
+import { immutableIn } from '../codec/immutable.js';
 import { isSnapshotFile, writeSnapshot } from '../codec/snapshot-store.js';
+import { offerSealOf, seal } from '../codec/state-codec.js';
 import { errorMessage } from '../errors.js';
 import type { DiskStore } from './disk/disk-store.js';
 import type { Store } from './store.js';
@@ -137,6 +139,8 @@ function seedOfBackup<S>(backup: Backup<S>): Seed<never, S> {
   }
   // A node that is added later would match such a position, and so never get the snapshot.
   const position = isOfNewNode({ term, index }) ? { term: 1, index: 1 } : { term, index };
+  // As a state machine does for its snapshots, so that stores and networks can copy `immutable`.
+  offerSealOf(data, immutableIn(data), seal);
   return { term, snapshot: { position, data }, entries: emptyEntries(position) };
 }
 

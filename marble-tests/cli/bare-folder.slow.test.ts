@@ -193,7 +193,9 @@ describe('the folder of a replica', () => {
       node: 'a',
       commands: byteCodec,
     });
-    await expect(seedStore(memoryStore(), survivor, ['a'])).rejects.toThrow('use rxraft recover');
+    await expect(seedStore(memoryStore() as never, survivor, ['a'])).rejects.toThrow(
+      'use rxraft recover',
+    );
     await survivor.close();
   });
 });

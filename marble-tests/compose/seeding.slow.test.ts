@@ -14,7 +14,7 @@ const { stores, networks } = await composable('seeding');
 type Lots = OrderedMap<number, List<number>>;
 
 const lots = {
-  initialState: OrderedMap() as Lots,
+  initialState: OrderedMap<number, List<number>>(),
   reducer: (state: Lots, lot: number) => ({ state: state.set(lot, List([lot])), result: null }),
 };
 const lotsOf = (numbers: number[]): Lots => OrderedMap(numbers.map((lot) => [lot, List([lot])]));
@@ -99,7 +99,9 @@ describe.each<Wiring>([
 
       const { trio, places, expectAll } = await newTrio(wiring);
       for (const open of places.slice(0, 2)) {
-        const data = stateCodec(values).decode(bytes);
+        // Also collections that no state machine has seen, as in an import.
+        const data =
+          position === origin ? (lotsOf([0, 1]) as never) : stateCodec(values).decode(bytes);
         await seedStore(await open(), { position, data }, ['a', 'b', 'c']);
       }
       await trio.start('a', 'b');

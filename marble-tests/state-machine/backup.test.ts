@@ -27,7 +27,7 @@ async function lead<State>(options: Options<State>, disk = new MemoryDisk(), id 
   const { recovered, storage } = memoryStore(disk);
   const adapters = { clock: clock(fast), storage, network: memoryNetwork().node(id) };
   const core = raft({ id, initialVoters: [id], ...recovered });
-  const action$ = new ReplaySubject<Action>();
+  const action$ = new ReplaySubject<Action>(1000);
   const running = loop(core, { ...adapters, stateMachine: machine.adapter }).subscribe(action$);
   onTestFinished(() => running.unsubscribe());
   await firstValueFrom(
@@ -51,7 +51,10 @@ it.each<[string, (machine: Machine) => unknown]>([
   ['state', (machine) => machine.state],
   ['read()', (machine) => machine.read()],
   ['state$', (machine) => firstValueFrom(machine.state$)],
-  ['a marker', async ({ applied$ }) => Reflect.get(await firstValueFrom(applied$), 'state')],
+  [
+    'a marker',
+    async ({ applied$ }) => Reflect.get(await firstValueFrom(applied$), 'state') as unknown,
+  ],
 ])('%s with an OrderedMap is restored, also after later commands', async (_, stateOf) => {
   const { machine } = await lead(lots);
   await machine.dispatch('vase');

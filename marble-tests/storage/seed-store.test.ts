@@ -241,7 +241,9 @@ it('a snapshot that is a file is copied to a diskStore, and refused for other st
   await persist(old as AnyStore, { snapshot: { position, config: joint, data } });
   await old.close();
   const survivor = await openSurvivor();
-  await expect(seedStore(memoryStore(), survivor, voters)).rejects.toThrow('seed a diskStore');
+  await expect(seedStore(memoryStore() as never, survivor, voters)).rejects.toThrow(
+    'seed a diskStore',
+  );
   await seedStore(await open(), survivor, voters);
   await survivor.close();
   const seeded = await open();
