@@ -42,6 +42,8 @@ async function write(log: string, committed: number): Promise<void> {
   const persist = { type: 'persist', sequence: 1, hardState, entries, snapshot } as const;
   await lastValueFrom(of(persist).pipe(store.storage));
   store.noteCommitted?.(committed);
+  // As a replica does. Otherwise these made-up bytes would show a folder of the bare operator.
+  await store.saveIdentity();
   await store.close();
 }
 
