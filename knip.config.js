@@ -19,6 +19,7 @@ export default {
     'bench/transfers/postgres.ts',
     'examples/seats/{server.ts,page.tsx}',
     'examples/shop/server.ts',
+    'examples/feed/{main,page}.ts',
     'examples/files.ts',
     'examples/board/{*.ts,app/*}',
     'marble-tests/mutants/hunt-process.ts',

@@ -1,0 +1,71 @@
+/** One node: the operator, its four adapters, and TLS. */
+import { createServer } from 'node:https';
+import { concatMap, fromEvent, interval, merge, pipe, shareReplay, takeUntil } from 'rxjs';
+import { loop, raft, selectStatus, type Input, type RaftStatus } from 'rxraft';
+import { Certificates } from 'rxraft/certificates';
+import { clock, turnScheduler } from 'rxraft/clock';
+import { valueCodec } from 'rxraft/codec';
+import { acceptPeers, websocketNetwork } from 'rxraft/network/websocket';
+import { stateMachine } from 'rxraft/state-machine';
+import { ownerOf } from 'rxraft/storage/disk';
+import { initialState, reducerOf, type Command, type State } from './model.js';
+import { codecs, founders, home, openStore, peers } from './place.js';
+
+export type FeedNode = Awaited<ReturnType<typeof createNode>>;
+
+/** Subscribing to `status$` starts the node. It completes after SIGTERM. */
+export async function createNode(cluster: string, id: string, release: number) {
+  if ((await ownerOf(`${home}/${cluster}/${id}`)) === null) {
+    throw new Error(`${id} has no data, and must not vote without it. Add a node with a new id`);
+  }
+  const store = await openStore(cluster, id);
+
+  const tls = new Certificates(`${home}/certs/${id}`);
+  tls.checkNode(id);
+  const server = createServer(tls.serverOptions(), (_, response) => response.writeHead(404).end());
+  const sockets = acceptPeers(server, { isPeer: (request) => tls.peerOf(request) !== null });
+  const network = websocketNetwork({
+    ...codecs,
+    cluster,
+    id,
+    tls,
+    sockets,
+    peers: (peer) => peers.get(peer),
+  });
+
+  const batches = valueCodec<readonly Command[]>();
+  const machine = stateMachine({
+    reducer: reducerOf(release),
+    initialState,
+    pack: batches.encode,
+    unpack: batches.decode,
+    scheduler: turnScheduler,
+  });
+
+  // On a follower, the transfer rejects at once.
+  const stop$ = merge(fromEvent(process, 'SIGTERM'), fromEvent(process, 'SIGINT')).pipe(
+    concatMap(() => machine.transferLeadership(null).catch(() => null)),
+  );
+
+  const initial = founders.includes(id) ? { initialVoters: founders } : {};
+  const core = raft({ id, ...initial, ...store.recovered }, turnScheduler);
+  const adapters = { clock: clock(), storage: store.storage, network };
+  const action$ = loop(pipe(takeUntil<Input<Uint8Array, State>>(stop$), core), {
+    ...adapters,
+    stateMachine: machine.adapter,
+  });
+  const status$ = action$.pipe(selectStatus(), shareReplay(1));
+
+  interval(5000).subscribe(() => {
+    try {
+      if (tls.reload().isNew) server.setSecureContext(tls.serverOptions());
+    } catch (error) {
+      console.error(`${id} keeps its old certificate: ${String(error)}`);
+    }
+  });
+
+  return { cluster, id, release, machine, store, tls, server, status$ };
+}
+
+export const isReady = ({ isMember, leaderId }: RaftStatus): boolean =>
+  isMember && leaderId !== null;

@@ -1,0 +1,85 @@
+/** Runs a node, and finds, starts and stops the nodes of this machine. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { rmSync } from 'node:fs';
+import type { Server } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { distinctUntilChanged, lastValueFrom, map, tap } from 'rxjs';
+import { adminServer, ask } from './admin.js';
+import { createNode } from './node.js';
+import { currentCluster, ids, pages, peers, socketOf } from './place.js';
+import { webServer } from './web.js';
+
+function listen(server: Server, address = ''): Promise<unknown> {
+  const [host, port] = address.split(':');
+  return once(server.listen(Number(port), host), 'listening');
+}
+
+/** Runs until SIGTERM. Rejects if the node fails, for example because its disk is full. */
+export async function runNode(id: string): Promise<void> {
+  const node = await createNode(currentCluster(), id, Number(process.env['RELEASE'] ?? 1));
+
+  // A node that has skipped a command must end before it saves its state in a snapshot.
+  node.machine.applied$.subscribe((event) => {
+    if (!('error' in event)) return;
+    console.error(`${id} ends at entry ${event.at.index}: ${String(event.error)}`);
+    process.exit(1);
+  });
+
+  await listen(node.server, peers.get(id));
+  await listen(webServer(node), pages.get(id));
+  rmSync(socketOf(id), { force: true });
+  adminServer(node).listen(socketOf(id));
+
+  const role$ = node.status$.pipe(
+    map(({ role }) => role),
+    distinctUntilChanged(),
+    tap((role) => role === 'leader' && console.log(`${id} leads`)),
+  );
+  await lastValueFrom(role$);
+  await node.store.close();
+}
+
+/** The status of each of these nodes that runs on this machine. Rejects if one of them hangs. */
+export async function running(among = ids) {
+  const statusOf = (id: string) =>
+    ask(id, 'status').catch((error: unknown) => {
+      if ((error as Error).name !== 'AbortError') return null;
+      throw new Error(`${id} does not answer: kill its process`);
+    });
+  return (await Promise.all(among.map(statusOf))).filter((status) => status !== null);
+}
+
+async function until<T>(fault: string, find: () => Promise<T | false | undefined>): Promise<T> {
+  for (const end = Date.now() + 30_000; Date.now() < end; await sleep(100)) {
+    const found = await find();
+    if (found) return found;
+  }
+  throw new Error(`after 30 seconds, ${fault}`);
+}
+
+export const leader = () =>
+  until('no node on this machine leads', async () =>
+    (await running()).find(({ role }) => role === 'leader'),
+  );
+
+/** Starts nodes in the background, as a supervisor would, and waits until they are ready. */
+export async function start(nodes: string[]): Promise<void> {
+  const children = nodes.map((id) =>
+    spawn(process.execPath, [process.argv[1] ?? '', 'node', id], {
+      stdio: ['ignore', 'inherit', 'inherit'],
+    }),
+  );
+  await until('a node is not ready: it needs a majority, and must be a member', async () => {
+    if (children.some(({ exitCode }) => exitCode !== null)) throw new Error('a node has ended');
+    const ready = (await running(nodes)).filter(({ isReady }) => isReady);
+    return children.every((child) => ready.some(({ pid }) => pid === child.pid));
+  });
+}
+
+export async function stop(nodes: string[]): Promise<void> {
+  for (const { id, pid } of await running(nodes)) {
+    process.kill(pid, 'SIGTERM');
+    await until(`${id} still runs`, async () => (await running([id])).length === 0);
+  }
+}

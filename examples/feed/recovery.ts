@@ -1,0 +1,73 @@
+/** Backups, and new clusters: an empty one, one from a backup, and one from a surviving node. */
+import { randomBytes } from 'node:crypto';
+import { mkdir, readFile, rename, symlink, writeFile } from 'node:fs/promises';
+import { lastPosition, origin, type LogPosition } from 'rxraft';
+import { stateCodec, valueCodec } from 'rxraft/codec';
+import { seedStore, type Store } from 'rxraft/storage';
+import { ownerOf } from 'rxraft/storage/disk';
+import { ask } from './admin.js';
+import type { State } from './model.js';
+import { codecs, currentCluster, home, ids, openStore } from './place.js';
+import { leader, running } from './processes.js';
+
+const backups = valueCodec<{ position: LogPosition; data: Uint8Array }>();
+
+export async function backUp(file: string): Promise<void> {
+  const backup = await ask((await leader()).id, 'backup');
+  await writeFile(`${file}.new`, backups.encode(backup), { flush: true });
+  await rename(`${file}.new`, file);
+  console.log(`${file} has the state at entry ${backup.position.index}`);
+}
+
+export async function restore(file: string, voters: string[]): Promise<void> {
+  const { position, data } = backups.decode(await readFile(file));
+  const source = { position, data: stateCodec(codecs.snapshots).decode(data) };
+  await requireStopped();
+  await createCluster(voters, (store) => seedStore(store, source, voters));
+}
+
+export async function recover(survivor: string, voters: string[]): Promise<void> {
+  await requireStopped();
+  if (!(await hasData(survivor))) throw new Error(`${survivor} has no data`);
+  const source = await openStore(currentCluster(), survivor);
+  await createCluster(voters, (store) => seedStore(store, source, voters));
+  await source.close();
+}
+
+/** Prints where the log of each node ends. */
+export async function showLogs(): Promise<void> {
+  await requireStopped();
+  for (const id of ids) {
+    if (!(await hasData(id))) continue;
+    const store = await openStore(currentCluster(), id);
+    const { entries, snapshot } = store.recovered;
+    const { term, index } = entries ? lastPosition(entries) : (snapshot?.position ?? origin);
+    console.log(`${id}: term ${term}, index ${index}`);
+    await store.close();
+  }
+}
+
+/** Only a new name keeps old nodes out. Their folders stay, and `current` changes last. */
+export async function createCluster(
+  voters: string[],
+  seed?: (store: Store<Uint8Array, State>) => Promise<unknown>,
+): Promise<void> {
+  const cluster = `feed-${randomBytes(4).toString('hex')}`;
+  await mkdir(`${home}/${cluster}`, { recursive: true });
+  for (const id of voters) {
+    const store = await openStore(cluster, id);
+    await seed?.(store);
+    await store.close();
+  }
+  await symlink(cluster, `${home}/${cluster}.link`);
+  await rename(`${home}/${cluster}.link`, `${home}/current`);
+  console.log(`The new cluster ${cluster} has the voters ${voters.join(', ')}`);
+}
+
+export const hasData = async (id: string): Promise<boolean> =>
+  (await ownerOf(`${home}/current/${id}`)) !== null;
+
+async function requireStopped(): Promise<void> {
+  const [node] = await running();
+  if (node !== undefined) throw new Error(`${node.id} still runs: stop all nodes first`);
+}
