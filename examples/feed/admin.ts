@@ -1,10 +1,10 @@
 /** Administration, on a Unix socket that only the node's own user can open. */
 import { once } from 'node:events';
 import { createServer, request, type IncomingMessage, type Server } from 'node:http';
-import { defer, firstValueFrom, retry, throwError, timer } from 'rxjs';
+import { firstValueFrom } from 'rxjs';
 import { toJointConsensus } from 'rxraft';
 import { stateCodec, valueCodec } from 'rxraft/codec';
-import { Refused } from 'rxraft/state-machine';
+import { RequestError } from 'rxraft/state-machine';
 import { reducerOf } from './model.js';
 import { isReady, type FeedNode } from './node.js';
 import { codecs, socketOf } from './place.js';
@@ -30,16 +30,11 @@ function operationsOf({ cluster, id, release, machine, status$, tls }: FeedNode)
       return machine.changeConfig({ ...before, nonVoters: [...before.nonVoters, learner] });
     },
 
-    /** Waits for up to a minute while the learner catches up. */
     async replace(voter: string, learner: string) {
       const before = await config();
       if (!before.voters.includes(voter)) throw new Error(`${voter} is not a voter`);
       if (!before.nonVoters.includes(learner)) throw new Error(`${learner} is not a learner`);
-      const next = toJointConsensus(before, [learner], [voter]);
-      const delay = (error: unknown) =>
-        error instanceof Refused ? timer(500) : throwError(() => error);
-      const change$ = defer(() => machine.changeConfig(next));
-      return firstValueFrom(change$.pipe(retry({ count: 120, delay })));
+      return machine.changeConfig(toJointConsensus(before, [learner], [voter]));
     },
 
     async clear() {
@@ -50,7 +45,7 @@ function operationsOf({ cluster, id, release, machine, status$, tls }: FeedNode)
   };
 }
 
-type Operations = ReturnType<typeof operationsOf>;
+export type Operations = ReturnType<typeof operationsOf>;
 const answers = valueCodec();
 
 /** `POST /replace/c/d` calls `replace('c', 'd')`. */
@@ -60,20 +55,26 @@ export function adminServer(node: FeedNode): Server {
     const [, name = '', ...ids] = url.split('/');
     Promise.resolve()
       .then(async () => response.end(answers.encode(await operations[name]?.(...ids))))
-      .catch((error: unknown) => response.writeHead(500).end(String(error)));
+      .catch((error: unknown) => {
+        const isNotApplied = error instanceof RequestError && error.outcome === 'notApplied';
+        response.writeHead(isNotApplied ? 503 : 500).end(String(error));
+      });
   });
 }
 
+/** If the node refuses, the `cause` of the error is 503, and it is safe to ask again. */
 export async function ask<Name extends keyof Operations>(
   id: string,
   name: Name,
   ...ids: Parameters<Operations[Name]>
 ): Promise<Awaited<ReturnType<Operations[Name]>>> {
   const path = ['', name, ...ids].join('/');
-  const signal = AbortSignal.timeout(name === 'status' ? 10_000 : 90_000);
+  const signal = AbortSignal.timeout(20_000);
   const call = request({ socketPath: socketOf(id), method: 'POST', path, signal, agent: false });
   const [response] = (await once(call.end(), 'response')) as [IncomingMessage];
   const body = Buffer.concat((await response.toArray()) as Buffer[]);
-  if (response.statusCode !== 200) throw new Error(`${id} answers ${body.toString()}`);
+  if (response.statusCode !== 200) {
+    throw new Error(`${id} answers ${body.toString()}`, { cause: response.statusCode });
+  }
   return answers.decode(body) as Awaited<ReturnType<Operations[Name]>>;
 }

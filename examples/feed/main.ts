@@ -1,10 +1,9 @@
 /** The command `feed`. */
 import { existsSync } from 'node:fs';
-import { program } from 'commander';
+import { program, type Command } from 'commander';
 import { isMember } from 'rxraft';
-import { ask } from './admin.js';
 import { founders, home, ids, openStore, urlOf } from './place.js';
-import { leader, running, runNode, start, stop } from './processes.js';
+import { askLeader, leader, running, runNode, start, stop } from './processes.js';
 import { backUp, createCluster, recover, restore, showLogs } from './recovery.js';
 
 // Other users of this machine can open neither the sockets nor the data.
@@ -30,24 +29,26 @@ async function showStatus(): Promise<void> {
 }
 
 async function showPid(id: string): Promise<void> {
-  console.log(String((await (id === 'leader' ? leader() : ask(known(id), 'status'))).pid));
+  const [node] = await running([known(id)]);
+  if (node === undefined) throw new Error(`${id} does not run on this machine`);
+  console.log(String(node.pid));
 }
 
 async function add(id: string): Promise<void> {
-  const { id: leaderId, cluster, config } = await leader();
+  const { cluster, config } = await leader();
   if (isMember(config, id) || founders.includes(id)) throw new Error(`${id} is not a new id`);
   await (await openStore(cluster, id)).close();
-  await ask(leaderId, 'add', id);
+  await askLeader('add', id);
   console.log(`${id} is a learner`);
 }
 
 async function replace(voter: string, learner: string): Promise<void> {
-  await ask((await leader()).id, 'replace', voter, learner);
+  await askLeader('replace', voter, learner);
   console.log(`${learner} has replaced ${voter}`);
 }
 
 async function clear(): Promise<void> {
-  console.log(`Cleared ${await ask((await leader()).id, 'clear')} posts`);
+  console.log(`Cleared ${await askLeader('clear')} posts`);
 }
 
 function known(id: string): string {
@@ -55,45 +56,36 @@ function known(id: string): string {
   throw new Error(`${JSON.stringify(id)} has no address: use one of ${ids.join(', ')}`);
 }
 
-const all = (given: string[]): string[] => given.map(known);
+const list = (voters: string): string[] => voters.split(',').map(known);
 
-const commands: [usage: string, purpose: string, action: (...given: never[]) => Promise<void>][] = [
-  ['init', 'make the folders of the first cluster', init],
-  ['node <id>', 'run a node in the foreground', (id) => runNode(known(id))],
-  ['start <ids...>', 'run nodes in the background', (given) => start(all(given))],
-  [
-    'stop [ids...]',
-    'stop these nodes, or all',
-    (given: string[]) => stop(given.length > 0 ? all(given) : ids),
-  ],
-  ['status', 'show roles, health and lag', showStatus],
-  ['pid <id>', 'print the process id of a node, or of "leader"', showPid],
-  ['add <id>', 'add a learner, and make its folder', (id) => add(known(id))],
-  [
-    'replace <voter> <learner>',
-    'give a learner the place of a voter',
-    (voter, learner) => replace(known(voter), known(learner)),
-  ],
-  ['backup <file>', "save the leader's state", backUp],
-  [
-    'restore <file> <voters...>',
-    'make a new cluster from a backup',
-    (file, voters) => restore(file, all(voters)),
-  ],
-  ['logs', 'show where the log of each stopped node ends', showLogs],
-  [
-    'recover <survivor> <voters...>',
-    "make a new cluster from one node's log",
-    (id, voters) => recover(known(id), all(voters)),
-  ],
-  ['clear', 'send the command that release 2 adds', clear],
-];
-for (const [usage, purpose, action] of commands) {
-  program
-    .command(usage)
-    .description(purpose)
-    .action(action as () => Promise<void>);
+function command(usage: string, purpose: string, action: Parameters<Command['action']>[0]): void {
+  program.command(usage).description(purpose).action(action);
 }
+
+command('init', 'make the folders of the first cluster', init);
+command('node <id>', 'run a node in the foreground', (id: string) => runNode(known(id)));
+command('start <ids...>', 'run nodes in the background', (all: string[]) => start(all.map(known)));
+command('stop [ids...]', 'stop these nodes, or all', (some: string[]) =>
+  stop(some.length > 0 ? some.map(known) : ids),
+);
+command('status', 'show roles, health and lag', showStatus);
+command('leader', 'wait for a leader, and print its id', async () =>
+  console.log((await leader()).id),
+);
+command('pid <id>', 'print the process id of a node', showPid);
+command('add <id>', 'add a learner, and make its folder', (id: string) => add(known(id)));
+command('replace <voter> <learner>', 'swap a voter for a learner', (old: string, id: string) =>
+  replace(known(old), known(id)),
+);
+command('backup <file>', "save the leader's state", backUp);
+command('restore <file> <a,b,c>', 'make a cluster from a backup', (file: string, voters: string) =>
+  restore(file, list(voters)),
+);
+command('logs', 'show where the log of each stopped node ends', showLogs);
+command('recover <id> <a,b,c>', "make a cluster from a node's log", (id: string, voters: string) =>
+  recover(known(id), list(voters)),
+);
+command('clear', 'send the command that release 2 adds', clear);
 
 try {
   await program.name('feed').parseAsync();

@@ -24,21 +24,15 @@ export async function createNode(cluster: string, id: string, release: number) {
   tls.checkNode(id);
   const server = createServer(tls.serverOptions(), (_, response) => response.writeHead(404).end());
   const sockets = acceptPeers(server, { isPeer: (request) => tls.peerOf(request) !== null });
-  const network = websocketNetwork({
-    ...codecs,
-    cluster,
-    id,
-    tls,
-    sockets,
-    peers: (peer) => peers.get(peer),
-  });
+  const addressOf = (peer: string) => peers.get(peer);
+  const network = websocketNetwork({ ...codecs, cluster, id, tls, sockets, peers: addressOf });
 
   const batches = valueCodec<readonly Command[]>();
   const machine = stateMachine({
     reducer: reducerOf(release),
     initialState,
-    pack: batches.encode,
-    unpack: batches.decode,
+    pack: (commands) => batches.encode(commands),
+    unpack: (bytes: Uint8Array) => batches.decode(bytes),
     scheduler: turnScheduler,
   });
 
@@ -49,9 +43,10 @@ export async function createNode(cluster: string, id: string, release: number) {
 
   const initial = founders.includes(id) ? { initialVoters: founders } : {};
   const core = raft({ id, ...initial, ...store.recovered }, turnScheduler);
-  const adapters = { clock: clock(), storage: store.storage, network };
   const action$ = loop(pipe(takeUntil<Input<Uint8Array, State>>(stop$), core), {
-    ...adapters,
+    clock: clock({ electionTimeoutMs: 1000 }),
+    storage: store.storage,
+    network,
     stateMachine: machine.adapter,
   });
   const status$ = action$.pipe(selectStatus(), shareReplay(1));

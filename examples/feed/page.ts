@@ -1,5 +1,5 @@
 /** The page: applies the feed to its own copy of the state, and sends posts to the leader. */
-import { filter, retry, scan, tap } from 'rxjs';
+import { auditTime, filter, retry, scan, tap } from 'rxjs';
 import { webSocket } from 'rxjs/webSocket';
 import { feedUrl, followFeed, type Frame } from './feed.js';
 import { initialState, reducerOf, type State } from './model.js';
@@ -44,6 +44,7 @@ followFeed([location.origin], (url, after) =>
     ),
     // After a command that this page is too old for, begin again with a marker.
     retry({ delay: 250 }),
+    auditTime(50),
   )
   .subscribe(showState);
 

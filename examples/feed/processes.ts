@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import type { Server } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { distinctUntilChanged, lastValueFrom, map, tap } from 'rxjs';
-import { adminServer, ask } from './admin.js';
+import { defer, lastValueFrom, retry, throwError, timer } from 'rxjs';
+import { adminServer, ask, type Operations } from './admin.js';
 import { createNode } from './node.js';
 import { currentCluster, ids, pages, peers, socketOf } from './place.js';
 import { webServer } from './web.js';
@@ -31,12 +31,7 @@ export async function runNode(id: string): Promise<void> {
   rmSync(socketOf(id), { force: true });
   adminServer(node).listen(socketOf(id));
 
-  const role$ = node.status$.pipe(
-    map(({ role }) => role),
-    distinctUntilChanged(),
-    tap((role) => role === 'leader' && console.log(`${id} leads`)),
-  );
-  await lastValueFrom(role$);
+  await lastValueFrom(node.status$);
   await node.store.close();
 }
 
@@ -44,8 +39,9 @@ export async function runNode(id: string): Promise<void> {
 export async function running(among = ids) {
   const statusOf = (id: string) =>
     ask(id, 'status').catch((error: unknown) => {
-      if ((error as Error).name !== 'AbortError') return null;
-      throw new Error(`${id} does not answer: kill its process`);
+      const { code = '' } = error as NodeJS.ErrnoException;
+      if (['ENOENT', 'ECONNREFUSED', 'ECONNRESET', 'EPIPE'].includes(code)) return null;
+      throw new Error(`${id} may run, but does not answer: ${String(error)}`);
     });
   return (await Promise.all(among.map(statusOf))).filter((status) => status !== null);
 }
@@ -62,6 +58,16 @@ export const leader = () =>
   until('no node on this machine leads', async () =>
     (await running()).find(({ role }) => role === 'leader'),
   );
+
+/** Asks again for a minute while the leader changes, or while a learner catches up. */
+export function askLeader<Name extends keyof Operations>(
+  name: Name,
+  ...ids: Parameters<Operations[Name]>
+) {
+  const delay = (error: Error) => (error.cause === 503 ? timer(250) : throwError(() => error));
+  const answer$ = defer(async () => ask((await leader()).id, name, ...ids));
+  return lastValueFrom(answer$.pipe(retry({ count: 240, delay })));
+}
 
 /** Starts nodes in the background, as a supervisor would, and waits until they are ready. */
 export async function start(nodes: string[]): Promise<void> {

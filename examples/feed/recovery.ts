@@ -5,23 +5,30 @@ import { lastPosition, origin, type LogPosition } from 'rxraft';
 import { stateCodec, valueCodec } from 'rxraft/codec';
 import { seedStore, type Store } from 'rxraft/storage';
 import { ownerOf } from 'rxraft/storage/disk';
-import { ask } from './admin.js';
 import type { State } from './model.js';
 import { codecs, currentCluster, home, ids, openStore } from './place.js';
-import { leader, running } from './processes.js';
+import { askLeader, running } from './processes.js';
 
 const backups = valueCodec<{ position: LogPosition; data: Uint8Array }>();
 
 export async function backUp(file: string): Promise<void> {
-  const backup = await ask((await leader()).id, 'backup');
+  const backup = await askLeader('backup');
   await writeFile(`${file}.new`, backups.encode(backup), { flush: true });
   await rename(`${file}.new`, file);
   console.log(`${file} has the state at entry ${backup.position.index}`);
 }
 
+function decodeBackup(file: string, bytes: Uint8Array) {
+  try {
+    const { position, data } = backups.decode(bytes);
+    return { position, data: stateCodec(codecs.snapshots).decode(data) };
+  } catch (error) {
+    throw new Error(`${file} is not a backup, or is incomplete: ${String(error)}`);
+  }
+}
+
 export async function restore(file: string, voters: string[]): Promise<void> {
-  const { position, data } = backups.decode(await readFile(file));
-  const source = { position, data: stateCodec(codecs.snapshots).decode(data) };
+  const source = decodeBackup(file, await readFile(file));
   await requireStopped();
   await createCluster(voters, (store) => seedStore(store, source, voters));
 }
@@ -56,15 +63,14 @@ export async function createCluster(
   await mkdir(`${home}/${cluster}`, { recursive: true });
   for (const id of voters) {
     const store = await openStore(cluster, id);
-    await seed?.(store);
-    await store.close();
+    await (seed ? seed(store) : store.close());
   }
   await symlink(cluster, `${home}/${cluster}.link`);
   await rename(`${home}/${cluster}.link`, `${home}/current`);
   console.log(`The new cluster ${cluster} has the voters ${voters.join(', ')}`);
 }
 
-export const hasData = async (id: string): Promise<boolean> =>
+const hasData = async (id: string): Promise<boolean> =>
   (await ownerOf(`${home}/current/${id}`)) !== null;
 
 async function requireStopped(): Promise<void> {
