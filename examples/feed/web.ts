@@ -32,7 +32,7 @@ export function webServer({ cluster, id, machine, status$ }: FeedNode): Server {
   async function post(request: IncomingMessage): Promise<Answer> {
     const length = Number(request.headers['content-length']);
     if (!(length >= 1 && length <= maxPostBytes)) {
-      return [400, `a post needs a Content-Length of 1 to ${maxPostBytes} bytes\n`];
+      return [400, `a post must have a known length of 1 to ${maxPostBytes} bytes\n`];
     }
     const text = Buffer.concat((await request.toArray()) as Buffer[]).toString();
     return [200, `${await machine.dispatch({ type: 'post', text })}\n`];

@@ -2,6 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { request, type IncomingMessage } from 'node:http';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -246,7 +247,28 @@ it('no step of the page loses a post that its source had, and each feed is exact
       expect(new Set(own.map(({ text }) => text)).size).toBe(own.length);
     }
   }
+}, 600_000);
 
+it('drops a client that does not read', async () => {
+  const url = example.urls['abcdef'.indexOf((await example.type('feed leader')).trim())] ?? '';
+  const socket = new WebSocket(feedUrl(url, null));
+  await once(socket, 'open');
+  socket.pause();
+  // As JSON, these posts have 15 MB, more than the buffers of the node and of the system.
+  let left = 12_000;
+  async function post(): Promise<void> {
+    while ((left -= 1) >= 0) {
+      const call = request(`${url}/posts`, { method: 'POST' }).end('\x01'.repeat(200));
+      const [response] = (await once(call, 'response')) as [IncomingMessage];
+      await response.toArray();
+    }
+  }
+  await Promise.all(Array.from({ length: 64 }, post));
+  socket.resume();
+  await expect.poll(() => socket.readyState).toBe(WebSocket.CLOSED);
+});
+
+it('Ctrl-C stops all nodes, also those of the second terminal', async () => {
   example.pressCtrlC();
   await expect.poll(() => example.type('feed status || true')).toContain('no node runs');
-}, 600_000);
+});
