@@ -49,7 +49,7 @@ export async function createNode(cluster: string, id: string, release: number) {
     network,
     stateMachine: machine.adapter,
   });
-  const status$ = action$.pipe(selectStatus(), shareReplay(1));
+  const status$ = action$.pipe(selectStatus(), shareReplay({ bufferSize: 1, refCount: false }));
 
   interval(5000).subscribe(() => {
     try {

@@ -257,7 +257,7 @@ it('drops a client that does not read', async () => {
   // As JSON, these posts have 15 MB, more than the buffers of the node and of the system.
   let left = 12_000;
   async function post(): Promise<void> {
-    while ((left -= 1) >= 0) {
+    while (left-- > 0) {
       const call = request(`${url}/posts`, { method: 'POST' }).end('\x01'.repeat(200));
       const [response] = (await once(call, 'response')) as [IncomingMessage];
       await response.toArray();
