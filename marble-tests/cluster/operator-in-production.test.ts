@@ -69,8 +69,7 @@ const acknowledgedTwice: string[] = [];
 
 /** Never repeats a post. It waits for slow clients, so that none of them needs a marker. */
 async function write(): Promise<void> {
-  while (!clientsRun.closed) {
-    await sleep(20);
+  for (; !clientsRun.closed; await sleep(20)) {
     const cluster = example.cluster();
     if (cluster !== loaded || clients.some(({ state }) => highest - state.count > 500)) continue;
     const body = `post ${(sent += 1)}`;
