@@ -9,6 +9,7 @@ import { emptyEntries } from './entries.js';
 import type { Input } from './input.js';
 import { Node } from './node.js';
 import { hasStackRoom } from './stack.js';
+import type { StatusLink } from './status.js';
 
 /**
  * Turns inputs (messages, timeouts, proposals …) into actions. Each subscription starts a new node
@@ -66,6 +67,7 @@ export function raft<C = unknown, S = unknown>(
         entries: config.entries ?? emptyEntries(node.log.snapshotPosition),
       };
       let { noteCommitted } = start.entries as CommitNotes;
+      const link: StatusLink<C, S> = { node };
       let step = Subscription.EMPTY;
       let waiting: Input<C, S>[] = [];
       let isRunning = true;
@@ -87,7 +89,8 @@ export function raft<C = unknown, S = unknown>(
             Object.defineProperty(action, 'noteCommitted', { value: noteCommitted });
             noteCommitted = undefined;
           } else if (action.type === 'roleChanged') {
-            Object.defineProperty(action, 'node', { value: () => node });
+            // Unlike `Object.defineProperty`, this does not throw for a frozen action.
+            Reflect.defineProperty(action, 'statusLink', { value: link });
           }
           subscriber.next(action);
         }
@@ -131,7 +134,10 @@ export function raft<C = unknown, S = unknown>(
         }
       };
 
-      subscriber.add(() => step.unsubscribe());
+      subscriber.add(() => {
+        step.unsubscribe();
+        link.node = null;
+      });
       // Subscribe before the first turn, so that answers to the first actions are not lost.
       subscriber.add(
         input$.subscribe({

@@ -39,15 +39,16 @@ export interface PeerStatus {
   readonly silentHeartbeats: number;
 }
 
-/** `raft` puts this function on `roleChanged`. It is not enumerable, so a copy lacks it. */
-interface NodeAccess {
-  readonly node?: () => Node;
+/** The property `statusLink` of `roleChanged`. It is not enumerable, so a copy lacks it. */
+export interface StatusLink<C = unknown, S = unknown> {
+  /** Null when the node has ended, so that a kept action does not keep the log in memory. */
+  node: Node<C, S> | null;
 }
 
 /**
  * Emits the status of the node whenever it has changed. An idle cluster whose members answer emits
- * nothing. The status is read at each action, so a change without an action, such as the answer of
- * a slower follower, shows with the next heartbeat.
+ * nothing. The status is read from the running node at each action, so a change without an action,
+ * such as the answer of a slower follower, shows with the next heartbeat.
  *
  *     -(F)--C----L--h--h--h--h-      F, C, L roleChanged, h a heartbeat, which c does not answer
  *     selectStatus()
@@ -74,12 +75,12 @@ interface NodeAccess {
 export function selectStatus(): OperatorFunction<Action, RaftStatus> {
   return (action$) =>
     defer(() => {
-      let node: Node | undefined;
+      let link: StatusLink | undefined;
       const read = (action: Action): RaftStatus | undefined => {
-        if (action.type === 'roleChanged') node = nodeOf(action as NodeAccess);
+        if (action.type === 'roleChanged') link = linkOf(action);
         // A node reports its role before it sets its first timer.
-        else if (node === undefined && action.type === 'setElectionTimeout') throw missedRole();
-        return node && statusOf(node);
+        else if (link === undefined && action.type === 'setElectionTimeout') throw missedRole();
+        return link?.node ? statusOf(link.node) : undefined;
       };
       return action$.pipe(
         map(read),
@@ -89,8 +90,9 @@ export function selectStatus(): OperatorFunction<Action, RaftStatus> {
     });
 }
 
-function nodeOf({ node }: NodeAccess): Node {
-  if (typeof node === 'function') return node();
+function linkOf(action: Action): StatusLink {
+  const { statusLink } = action as { readonly statusLink?: StatusLink };
+  if (statusLink !== undefined) return statusLink;
   throw new TypeError(
     'selectStatus needs the original actions of raft, but got a copy of roleChanged: ' +
       'put selectStatus before the operator that copies or serializes actions',

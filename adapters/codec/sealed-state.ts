@@ -11,8 +11,14 @@ export interface SealedState {
 
 const seals = /* @__PURE__ */ shared('seals', new WeakMap<object, () => SealedState | undefined>());
 
-/** The states of each `stateMachine` that could open them if they were sealed. For backups. */
-export const loadableStates = /* @__PURE__ */ shared('loadableStates', new WeakSet());
+/**
+ * The states of each `stateMachine` with the default `load`, for backups. The function tells
+ * whether that state machine can open a sealed state. It may search all of `initialState`.
+ */
+export const loadableStates = /* @__PURE__ */ shared(
+  'loadableStates',
+  new WeakMap<object, () => boolean>(),
+);
 
 type Open = (sealed: SealedState) => unknown;
 

@@ -54,7 +54,7 @@ export function stateCodec<S>(codec: Codec<S>): Codec<S> {
       return states.encode(data);
     } catch (error) {
       if (!isRefusal(error) || !(error as Error).message.endsWith(noImmutable)) throw error;
-      const immutable = loadableStates.has(data as object) ? findImmutable(data) : null;
+      const immutable = loadableStates.get(data as object)?.() ? findImmutable(data) : null;
       if (immutable !== null) return states.encode(seal(data, immutable) as S);
       throw refusal(
         `${noImmutable}. If it has one, encode the state of a stateMachine itself, not a copy or ` +

@@ -77,8 +77,9 @@ export function withSnapshotData<State, Command, Result, Batch, Data>(
     return detached(stateOf(opened(data, immutable), initialState) as State);
   };
   const machine = observedMachineOf({ ...settings, save, load });
+  const opensSeals = (): boolean => immutable() !== null;
   machine.state$.subscribe((state) => {
-    if (immutable() !== null && isObject(state)) loadableStates.add(state);
+    if (isObject(state)) loadableStates.set(state, opensSeals);
     if (watch.needsCopy) return;
     watch.onState(state);
     warnOnce();

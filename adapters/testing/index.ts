@@ -33,6 +33,8 @@ export type { AppClient } from '../app/client/client.js';
 export type { LocalApp } from '../app/local.js';
 export type { KeyValueNode } from '../key-value/local.js';
 export type { CustomReplica } from '../reducer/options.js';
+export type { ReplicaStreams } from '../reducer/streams.js';
+export type { AppliedEvent } from '../state-machine/applied-events.js';
 export { CallHistory, NotDone, type Call } from './linearizability/call-history.js';
 export { overSlowNetwork, type SlowNetworkOptions } from './linearizability/slow-network.js';
 export type { Operation as RecordedCall } from './linearizability/history.js';

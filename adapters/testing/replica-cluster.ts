@@ -67,10 +67,7 @@ export class ReplicaCluster<
   Command,
   Result,
   Returned extends { readonly result: unknown } = { readonly result: Result },
-> extends MemoryCluster<
-  CustomReplica<State, Command, Result | Returned['result']> &
-    ReplicaStreams<State, Command, Result | Returned['result']>
-> {
+> extends MemoryCluster<CustomReplica<State, Command, Result | Returned['result']>> {
   constructor(
     private readonly options: Options<State, Command, Result | Returned['result']> &
       Returning<State, Command, Returned>,
@@ -80,14 +77,22 @@ export class ReplicaCluster<
   }
 
   /**
+   * `applied$` and `action$` of the node that runs with this id. Throws if there is no such node.
+   *
+   *     const leader$ = cluster.streamsOf('b').action$.pipe(selectLeader());
+   */
+  readonly streamsOf = (id: NodeId): ReplicaStreams<State, Command, Result | Returned['result']> =>
+    // `start` makes each node with `customReplica`. The type of `node` is that of a release.
+    this.node(id) as unknown as ReplicaStreams<State, Command, Result | Returned['result']>;
+
+  /**
    * Starts a voter again, after its `stop()`, or a node that will be added. `changed`: options that
    * only this node has, such as another version of the reducer.
    */
   start(
     id: NodeId,
     changed: Partial<Options<State, Command, Result | Returned['result']>> = {},
-  ): CustomReplica<State, Command, Result | Returned['result']> &
-    ReplicaStreams<State, Command, Result | Returned['result']> {
+  ): CustomReplica<State, Command, Result | Returned['result']> {
     const options = { ...this.options, ...changed };
     const devices = this.devicesOf(id, options);
     const node = customReplica<State, Command, Result | Returned['result']>({

@@ -6,27 +6,32 @@ import {
   distinctUntilChanged,
   filter,
   map,
+  NEVER,
   of,
   pipe,
   share,
   tap,
 } from 'rxjs';
-import { it } from 'vitest';
+import { expect, it } from 'vitest';
 import { clock } from '../../adapters/clock/clock.js';
 import { latency, memoryNetwork, partition } from '../../adapters/network/memory-network.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import { memoryStore } from '../../adapters/storage/memory-store.js';
-import type { Action, RaftStatus } from '../../lib/index.js';
+import type { Action, RaftConfig, RaftStatus } from '../../lib/index.js';
 import {
   clusterOf,
   loop,
+  Node,
+  ofType,
   raft,
   selectLeader,
+  selectRole,
   selectStatus,
   shareNode,
   toJointConsensus,
 } from '../../lib/index.js';
 import { marbles } from '../marbles.js';
+import { memoryInUse } from '../memory.js';
 
 const voters = ['a', 'b', 'c'];
 const digits = { 0: 0, 1: 1, 2: 2, 3: 3, 4: 4 };
@@ -169,3 +174,37 @@ it(
     m.expect(clone$, '^!').toBeObservable('r', { r: [plain, plain] });
   }),
 );
+
+it('a program may label roleChanged, and a subclass of Node may freeze it', () => {
+  class Freezing extends Node {
+    override take = () => super.take().map((action) => Object.freeze(action));
+  }
+  const config = { id: 'a', initialVoters: voters };
+  const seen: unknown[] = [];
+  const label = (action: Action) => Object.assign(action, { node: 'a' }).node;
+  of()
+    .pipe(raft(config), ofType('roleChanged'), map(label))
+    .subscribe((node) => seen.push(node));
+  of()
+    .pipe(
+      raft({ id: 'a' }, undefined, (valid) => new Freezing(valid)),
+      selectRole(),
+    )
+    .subscribe((role) => seen.push(role));
+  expect(seen).toEqual(['a', 'follower']);
+});
+
+it('a kept roleChanged does not keep a node that has ended', async () => {
+  const kept: Action[] = [];
+  let weak: WeakRef<Node> | undefined;
+  const create = (config: RaftConfig) => {
+    const node = new Node(config);
+    weak = new WeakRef(node);
+    return node;
+  };
+  NEVER.pipe(raft({ id: 'a' }, undefined, create), ofType('roleChanged'))
+    .subscribe((action) => kept.push(action))
+    .unsubscribe();
+  await memoryInUse();
+  expect([kept.length, weak?.deref()]).toEqual([1, undefined]);
+});

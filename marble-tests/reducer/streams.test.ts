@@ -35,9 +35,9 @@ describe('in a diagram', () => {
   it(
     'each node emits each command, and a repeated requestId once',
     marbles((m) => {
-      const { node } = new ReplicaCluster(word);
+      const { node, streamsOf } = new ReplicaCluster(word);
       const texts = { 0: '[]', 1: '[a]', a: 'a', b: 'b', x: 'x' };
-      const text$ = (id: string) => node(id).applied$.pipe(map(textOf));
+      const text$ = (id: string) => streamsOf(id).applied$.pipe(map(textOf));
       const send = (letter: string) =>
         onErrorResumeNext(node('a').dispatch$(letter, { requestId: letter }));
       const letter$ = m.cold('1s a 99ms a 99ms x 99ms x 99ms b', { a: 'a', b: 'b', x: '!' });
@@ -50,7 +50,7 @@ describe('in a diagram', () => {
   it(
     'action$ begins with the current role, and its subscribers do not stop the node',
     marbles((m) => {
-      const { action$ } = new ReplicaCluster(word).node('b');
+      const { action$ } = new ReplicaCluster(word).streamsOf('b');
       const leaders = { 0: null, a: 'a' };
       m.expect(action$.pipe(selectLeader()), '^ 500ms !').toBeObservable('0 399ms a', leaders);
       m.expect(action$.pipe(selectLeader()), '1s ^ 1s !').toBeObservable('1s a', leaders);
@@ -60,9 +60,9 @@ describe('in a diagram', () => {
   it(
     'selectStatus shows a follower that is cut off',
     marbles((m) => {
-      const { node, cut$ } = new ReplicaCluster(word);
+      const { streamsOf, cut$ } = new ReplicaCluster(word);
       timer(1010).subscribe(() => cut$.next(['c']));
-      const silent$ = node('a').action$.pipe(
+      const silent$ = streamsOf('a').action$.pipe(
         selectStatus(),
         map(({ peers }) => peers.flatMap((peer) => (peer.silentHeartbeats > 2 ? [peer.id] : []))),
         map((ids) => ids.join()),
@@ -99,7 +99,7 @@ describe('with fake timers', () => {
     });
     return texts;
   }
-  const follow = (id: string) => textsOf(cluster.node(id).applied$, textOf);
+  const follow = (id: string) => textsOf(cluster.streamsOf(id).applied$, textOf);
 
   it('all nodes emit the same events, after the state$ that has them', async () => {
     cluster = new ReplicaCluster(word);
@@ -107,7 +107,9 @@ describe('with fake timers', () => {
     const texts = cluster.ids.map((id) => {
       const node = cluster.node(id);
       let state = '';
-      const events = textsOf(node.applied$, (event) => JSON.stringify([event, state]));
+      const events = textsOf(cluster.streamsOf(id).applied$, (event) =>
+        JSON.stringify([event, state]),
+      );
       node.state$.subscribe((next) => (state = next));
       return events;
     });
@@ -147,7 +149,8 @@ describe('with fake timers', () => {
     await outcomeOf(cluster.node('a').requests.answer({ type: 'snapshot' }, false));
     await write('cd');
     const edited = (state: string, letter: string) => word.reducer(state, letter + letter);
-    const { action$ } = await restart('a', { reducer: edited });
+    await restart('a', { reducer: edited });
+    const { action$ } = cluster.streamsOf('a');
     const [texts, actions] = [follow('a'), textsOf(action$, ({ type }) => type)];
     await settle();
     expect([texts, follow('a')]).toEqual([['ReplayDiffers'], ['ReplayDiffers']]);
@@ -222,7 +225,7 @@ describe('with fake timers', () => {
     const decode = vi.fn((bytes: Uint8Array) => plain.decode(bytes));
     const codecs = { commands: { ...plain, decode } };
     cluster = new ReplicaCluster({ ...word, ids: ['a'], codecs });
-    const following = cluster.node('a').applied$.subscribe();
+    const following = cluster.streamsOf('a').applied$.subscribe();
     await write('a');
     following.unsubscribe();
     decode.mockClear();
@@ -232,7 +235,7 @@ describe('with fake timers', () => {
 
   it('a Replica of a program needs neither stream', () => {
     cluster = new ReplicaCluster(word);
-    const { applied$, action$, ...rest } = cluster.node('a');
+    const { applied$, action$, ...rest } = { ...cluster.node('a'), ...cluster.streamsOf('a') };
     const own: Replica<string, string, number> = rest;
     expect([applied$, action$].filter((each) => Object.values(own).includes(each))).toEqual([]);
   });

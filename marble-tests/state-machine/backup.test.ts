@@ -141,3 +141,14 @@ it('a node that is added later with an empty store gets the state', async () => 
   await a?.changeConfig({ voters: ['a'], newVoters: [], nonVoters: ['b'] });
   await expect.poll(() => b?.state.toObject()).toEqual({ vase: 0 });
 });
+
+it('a state machine does not search initialState for collections before it needs them', () => {
+  let reads = 0;
+  const initialState = {
+    get lots() {
+      return (reads += 1);
+    },
+  };
+  stateMachine({ initialState, reducer: (state) => ({ state, result: null }) });
+  expect(reads).toBe(0);
+});
