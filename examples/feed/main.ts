@@ -1,10 +1,10 @@
 /** The command `feed`. */
-import { existsSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync } from 'node:fs';
 import { program, type Command } from 'commander';
 import { isMember } from 'rxraft';
-import { founders, home, ids, openStore, urlOf } from './place.js';
+import { founders, home, ids, openStore, removedFolder, urlOf } from './place.js';
 import { askLeader, leader, running, runNode, start, stop } from './processes.js';
-import { backUp, createCluster, recover, restore, showLogs } from './recovery.js';
+import { backUp, createCluster, logEnds, recover, restore } from './recovery.js';
 
 // Other users of this machine can open neither the sockets nor the data.
 process.umask(0o077);
@@ -18,7 +18,7 @@ async function showStatus(): Promise<void> {
   const nodes = await running();
   if (nodes.length === 0) throw new Error('no node runs on this machine');
   for (const { id, role, isReady, release, validUntil = '', ...status } of nodes) {
-    const health = `${role}, ${isReady ? 'ready' : 'not ready'}, release ${release}`;
+    const health = `${role}, ${isReady ? 'ready' : 'not ready'}, release ${release}, patience ${status.patience}`;
     console.log(`${id}: ${health}, certificate until ${validUntil}, ${urlOf(id)}`);
     for (const { id: peer, matchIndex, silentHeartbeats } of status.peers) {
       const kind = status.config.nonVoters.includes(peer) ? 'learner' : 'voter';
@@ -26,6 +26,11 @@ async function showStatus(): Promise<void> {
       console.log(`   ${kind} ${peer} ${lag}, silent for ${silentHeartbeats} heartbeats`);
     }
   }
+}
+
+async function showLogs(): Promise<void> {
+  for (const [id, end] of await logEnds())
+    console.log(`${id}: term ${end.term}, index ${end.index}`);
 }
 
 async function showPid(id: string): Promise<void> {
@@ -36,7 +41,8 @@ async function showPid(id: string): Promise<void> {
 
 async function add(id: string): Promise<void> {
   const { cluster, config } = await leader();
-  if (isMember(config, id) || founders.includes(id)) throw new Error(`${id} is not a new id`);
+  const isUsed = isMember(config, id) || founders.includes(id) || existsSync(removedFolder(id));
+  if (isUsed) throw new Error(`${id} is not a new id`);
   await (await openStore(cluster, id)).close();
   await askLeader('add', id);
   console.log(`${id} is a learner`);
@@ -44,6 +50,10 @@ async function add(id: string): Promise<void> {
 
 async function replace(voter: string, learner: string): Promise<void> {
   await askLeader('replace', voter, learner);
+  await stop([voter]);
+  const folder = `${home}/current/${voter}`;
+  mkdirSync(removedFolder(voter), { recursive: true });
+  if (existsSync(folder)) renameSync(folder, removedFolder(voter));
   console.log(`${learner} has replaced ${voter}`);
 }
 

@@ -25,6 +25,9 @@ export const socketOf = (id: string): string => `${home}/${id}.sock`;
 /** The link `current` points to the folder of the cluster, which has a folder for each node. */
 export const currentCluster = (): string => readlinkSync(`${home}/current`);
 
+/** The folder of a replaced node moves here, so that its id neither starts nor joins again. */
+export const removedFolder = (id: string): string => `${home}/${currentCluster()}-removed/${id}`;
+
 export const codecs = { commands: byteCodec, snapshots: valueCodec<State>() };
 
 export const openStore = (cluster: string, id: string) =>

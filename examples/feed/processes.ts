@@ -76,7 +76,8 @@ export async function start(nodes: string[]): Promise<void> {
       stdio: ['ignore', 'inherit', 'inherit'],
     }),
   );
-  await until('a node is not ready: it needs a majority, and must be a member', async () => {
+  const fault = `${nodes.join(' or ')} is not ready: it needs a majority, and must be a member`;
+  await until(fault, async () => {
     if (children.some(({ exitCode }) => exitCode !== null)) throw new Error('a node has ended');
     const ready = (await running(nodes)).filter(({ isReady }) => isReady);
     return children.every((child) => ready.some(({ pid }) => pid === child.pid));

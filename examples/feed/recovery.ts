@@ -1,7 +1,7 @@
 /** Backups, and new clusters: an empty one, one from a backup, and one from a surviving node. */
 import { randomBytes } from 'node:crypto';
 import { mkdir, readFile, rename, symlink, writeFile } from 'node:fs/promises';
-import { lastPosition, origin, type LogPosition } from 'rxraft';
+import { comparePositions, lastPosition, origin, type LogPosition } from 'rxraft';
 import { stateCodec, valueCodec } from 'rxraft/codec';
 import { seedStore, type Store } from 'rxraft/storage';
 import { ownerOf } from 'rxraft/storage/disk';
@@ -34,24 +34,29 @@ export async function restore(file: string, voters: string[]): Promise<void> {
 }
 
 export async function recover(survivor: string, voters: string[]): Promise<void> {
-  await requireStopped();
-  if (!(await hasData(survivor))) throw new Error(`${survivor} has no data`);
+  const ends = await logEnds();
+  const end = ends.get(survivor);
+  if (end === undefined) throw new Error(`${survivor} has no data`);
+  for (const [id, other] of ends) {
+    if (comparePositions(other, end) > 0) throw new Error(`${id} has a newer log: recover from it`);
+  }
   const source = await openStore(currentCluster(), survivor);
   await createCluster(voters, (store) => seedStore(store, source, voters));
   await source.close();
 }
 
-/** Prints where the log of each node ends. */
-export async function showLogs(): Promise<void> {
+/** Where the log of each node on this machine ends. */
+export async function logEnds(): Promise<Map<string, LogPosition>> {
   await requireStopped();
+  const ends = new Map<string, LogPosition>();
   for (const id of ids) {
-    if (!(await hasData(id))) continue;
+    if ((await ownerOf(`${home}/current/${id}`)) === null) continue;
     const store = await openStore(currentCluster(), id);
     const { entries, snapshot } = store.recovered;
-    const { term, index } = entries ? lastPosition(entries) : (snapshot?.position ?? origin);
-    console.log(`${id}: term ${term}, index ${index}`);
+    ends.set(id, entries ? lastPosition(entries) : (snapshot?.position ?? origin));
     await store.close();
   }
+  return ends;
 }
 
 /** Only a new name keeps old nodes out. Their folders stay, and `current` changes last. */
@@ -65,13 +70,11 @@ export async function createCluster(
     const store = await openStore(cluster, id);
     await (seed ? seed(store) : store.close());
   }
+  if (seed) console.log(`The old cluster stays in ${home}/${currentCluster()}`);
   await symlink(cluster, `${home}/${cluster}.link`);
   await rename(`${home}/${cluster}.link`, `${home}/current`);
   console.log(`The new cluster ${cluster} has the voters ${voters.join(', ')}`);
 }
-
-const hasData = async (id: string): Promise<boolean> =>
-  (await ownerOf(`${home}/current/${id}`)) !== null;
 
 async function requireStopped(): Promise<void> {
   const [node] = await running();

@@ -222,6 +222,7 @@ it('no step of the page loses a post that its source had, and each feed is exact
   await continuesFrom(ofSurvivor.state.count);
   clusters.push(loaded);
 
+  await typeNext('|| break');
   expect(await typeNext('feed clear')).toContain('Cleared 20 posts');
   await goesOn();
   expect(await typeNext('feed node f')).toMatch(/f ends at entry \d+: .* release 1 does not know/);
@@ -265,6 +266,16 @@ it('drops a client that does not read', async () => {
   await Promise.all(Array.from({ length: 64 }, post));
   socket.resume();
   await expect.poll(() => socket.readyState).toBe(WebSocket.CLOSED);
+});
+
+it('a replaced node is stopped, its id stays used, and recover takes only the newest log', async () => {
+  await example.type('export RELEASE=2; feed add d && feed start d && feed replace e d');
+  expect(readdirSync(join(example.folder, 'data/feed/current'))).toEqual(['a', 'd', 'f']);
+  await expect(example.type('feed pid e')).rejects.toThrow('e does not run');
+  await expect(example.type('feed add e')).rejects.toThrow('e is not a new id');
+  await example.type('feed stop f && feed clear && feed stop');
+  await expect(example.type('feed recover f a,d,f')).rejects.toThrow('has a newer log');
+  await example.type('RELEASE=2 feed start a d f');
 });
 
 it('Ctrl-C stops all nodes, also those of the second terminal', async () => {
