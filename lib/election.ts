@@ -188,7 +188,7 @@ function campaign<C, S>(state: State<C, S>): void {
  * it might still be needed until the C_new entry is committed. It does not count its own vote"
  * (thesis §4.2.2). It may be the only node whose log is up-to-date.
  */
-export function mayCampaign<C, S>(state: State<C, S>): boolean {
+function mayCampaign<C, S>(state: State<C, S>): boolean {
   const { log, commitIndex } = state;
   if (state.currentTerm === Number.MAX_SAFE_INTEGER) return false;
   if (state.removedAt !== null || state.installing) return false;

@@ -4,7 +4,7 @@ import { defer, distinctUntilChanged, filter, map } from 'rxjs';
 import type { Action, Role } from './action.js';
 import type { ClusterConfig } from './cluster-config.js';
 import { isMember } from './cluster-config.js';
-import { isLeaderAlive, mayCampaign } from './election.js';
+import { isLeaderAlive } from './election.js';
 import type { Node } from './node.js';
 import type { LogIndex, NodeId, Term } from './position.js';
 
@@ -48,7 +48,8 @@ export interface StatusLink<C = unknown, S = unknown> {
 /**
  * Emits the status of the node whenever it has changed. An idle cluster whose members answer emits
  * nothing. The status is read from the running node at each action, so a change without an action,
- * such as the answer of a slower follower, shows with the next heartbeat.
+ * such as the answer of a slower follower, shows with the next heartbeat. A node that has ended, or
+ * whose timeouts `withoutCandidacy` holds back, has no actions, so its last status stays.
  *
  *     -(F)--C----L--h--h--h--h-      F, C, L roleChanged, h a heartbeat, which c does not answer
  *     selectStatus()
@@ -110,12 +111,11 @@ function statusOf(node: Node): RaftStatus {
   // A public getter on `Node` could collide with a member of a program's subclass.
   const state = node['state'];
   const { role, log } = state;
-  // A node that can't start an election, such as a learner, never clears its `leaderId`.
-  const hasLeader = isLeaderAlive(state) || mayCampaign(state);
   return {
     role,
     term: state.currentTerm,
-    leaderId: hasLeader ? state.leaderId : null,
+    // A node that starts no election, such as a learner, never clears its `leaderId`.
+    leaderId: isLeaderAlive(state) ? state.leaderId : null,
     commitIndex: state.commitIndex,
     lastIndex: log.lastIndex,
     config: log.latestConfig,

@@ -10,7 +10,7 @@ import { commandsPerEntry } from './options.js';
  * `'error' in event`.
  *
  * `at.index * 4096 + at.offset` is a cursor: a command has the same one on every node, and each
- * later command has a higher one.
+ * later command has a higher one. After `seedStore`, the cursors beyond the source are used again.
  */
 export type AppliedEvent<State, Command, Result> = { readonly at: CommandPosition } & (
   | { readonly command: Command; readonly result: Result }
@@ -49,6 +49,11 @@ export class AppliedEvents<State, Command, Result> {
   private ending: ((subscriber: Subscriber<never>) => void) | null = null;
 
   constructor(private readonly source: AppliedSource<State>) {}
+
+  /** The events that wait for `flush`. */
+  get count(): number {
+    return this.events.length;
+  }
 
   /** Call it before the reducer runs. Returns whether the command must be passed to `add`. */
   beforeCommand(at: CommandPosition): boolean {

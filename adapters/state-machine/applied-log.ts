@@ -178,6 +178,12 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
     const { check } = this.settings;
     let changed = hasChanged;
     for (let next = rest.next(); next.done !== true; next = rest.next()) {
+      if (this.settings.isBatchFull?.()) {
+        this.publish(changed);
+        if (this.subscriber === null) return;
+        this.afterEntries = [];
+        changed = false;
+      }
       const { position, entry } = next.value;
       if (entry.type === 'command') {
         this.applyBatch(entry.command, position);
@@ -194,11 +200,15 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
       }
       this.applied = position;
     }
-    check?.onApplied(this.applied.index);
-    if (changed) this.state$.next(this.state);
+    this.publish(changed);
+    if (this.isSnapshotPostponed || this.snapshotIsDue()) this.snapshot();
+  }
+
+  private publish(hasChanged: boolean): void {
+    this.settings.check?.onApplied(this.applied.index);
+    if (hasChanged) this.state$.next(this.state);
     this.applied$.next(this.applied.index);
     this.endEntries();
-    if (this.isSnapshotPostponed || this.snapshotIsDue()) this.snapshot();
   }
 
   private applyBatch(batch: Batch, position: LogPosition): void {

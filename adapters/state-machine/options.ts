@@ -198,6 +198,8 @@ export interface StateMachineSettings<State, Command, Result, Batch, Data> {
   readonly check: ApplyCheck | undefined;
   readonly limits: StateMachineLimits;
   readonly scheduler: SchedulerLike | null;
+  /** Asked before each entry of a list. True: `state$` emits the entries before it first. */
+  readonly isBatchFull?: () => boolean;
 }
 
 export const defaultLimits: StateMachineLimits = Object.freeze({

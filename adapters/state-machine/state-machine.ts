@@ -154,8 +154,8 @@ export interface ObservedStateMachine<
 > extends StateMachine<State, Command, Result, Batch, Data> {
   /**
    * Each command that this node applies, in order, with its result or with what the reducer threw.
-   * The commands follow the `state$` that has them, and precede the result of `dispatch$`. Do not
-   * change them, because the state may contain them. Without a subscriber, nothing is kept.
+   * The commands follow the `state$` that has them, and precede the result of `dispatch$`. A batch
+   * ends with the entry that brings it to 1,024 commands. Without a subscriber, nothing is kept.
    *
    *     actions             -apply(a,b)---restore---apply(c)--|
    *     state$              -s------------s'--------s"--------|

@@ -1,9 +1,13 @@
 /** Gives a state machine its `applied$`. The nodes of replicas and rooms run without this file. */
 import { AppliedEvents } from './applied-events.js';
 import { stateMachineOf } from './assemble.js';
+import { copyCommand } from './copy-command.js';
 import type { StateMachineSettings } from './options.js';
 import { requireOutcome } from './options.js';
 import type { ObservedStateMachine } from './state-machine.js';
+
+/** A restart applies thousands of entries at once, and a result may be as large as the state. */
+const maxWaitingEvents = 1024;
 
 export function observedMachineOf<State, Command, Result, Batch, Data>(
   settings: StateMachineSettings<State, Command, Result, Batch, Data>,
@@ -16,16 +20,20 @@ export function observedMachineOf<State, Command, Result, Batch, Data>(
     ...settings,
     reducer: (state, command, at) => {
       if (!events.beforeCommand(at)) return settings.reducer(state, command, at);
+      // The reducer may keep its command in the state, and change it with a later one.
+      const isShared = settings.copyCommands && typeof command === 'object';
+      const reported = isShared ? copyCommand(command).copy : command;
       try {
         const outcome = settings.reducer(state, command, at);
         requireOutcome(outcome, state);
-        events.add({ at, command, result: outcome.result });
+        events.add({ at, command: reported, result: outcome.result });
         return outcome;
       } catch (error) {
-        events.add({ at, command, error });
+        events.add({ at, command: reported, error });
         throw error;
       }
     },
+    isBatchFull: () => events.count >= maxWaitingEvents,
     load: (data) => {
       events.onGap();
       return settings.load(data);

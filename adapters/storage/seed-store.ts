@@ -13,7 +13,7 @@ import { immutableIn } from '../codec/immutable.js';
 import { isSnapshotFile, writeSnapshot } from '../codec/snapshot-store.js';
 import { offerSealOf, seal } from '../codec/state-codec.js';
 import { errorMessage } from '../errors.js';
-import type { DiskStore } from './disk/disk-store.js';
+import type { DiskStore, SnapshotFile } from './disk/disk-store.js';
 import type { Store } from './store.js';
 import { StoreError } from './store.js';
 
@@ -26,6 +26,9 @@ const maxPosition = 2 ** 51;
 const location = 'seedStore';
 
 type Backup<S> = Pick<Snapshot<S>, 'position' | 'data'>;
+
+/** A store whose snapshots are files takes any state. */
+type BackupData<S> = [S] extends [SnapshotFile] ? unknown : S;
 
 /** A `diskStore` has more than the contract. */
 type AnyStore<C, S> = Store<C, S> & Partial<Pick<DiskStore<C, S>, 'snapshots' | 'isOfReplica'>>;
@@ -44,18 +47,23 @@ interface Seed<C, S> {
  * The source is one of these:
  * - A backup: the `appliedPosition` of a state machine, and as `data` its `state` of the same
  *   moment. `stateCodec` converts that state to bytes and back. If the state machine has a `save`
- *   of your own, `data` must be what that returns, because `load` gets it.
+ *   of your own, `data` must be what that returns, because `load` gets it. With `saveAndLoad`, it
+ *   is the state itself. A `customReplica` has no such backup.
  * - After a lost majority, the newly opened store of the node whose last entry has the highest
  *   term, and then the highest index. All its entries are kept, because the lost nodes may have
  *   committed them. Its content stays unchanged. Close it when all voters are seeded. It may be
  *   of a `customReplica` too. For the folder of a `replica()`, use `rxraft recover` instead.
  *
  * The log keeps its positions, and the term rises by 2^20. Each configuration becomes `voters`, and
- * `initialVoters` is ignored from then on. The indexes after the source are used again, so a cursor
- * or a fencing token that is newer than the source can be told apart only by its term.
+ * a seeded node ignores `initialVoters`. The indexes after the source are used again, so a cursor
+ * that is newer than the source is invalid: keep the cluster's name with it. For fencing, compare
+ * the term first, and seed a second attempt from the newest cluster instead of the same source.
  *
  * It makes one write, so a crash leaves the store empty or complete. Then it closes the store. Open
  * it again to run the node: on the used one, `loop` ends with a StoreError 'locked'.
+ *
+ * After a crash, delete all new stores and begin again. Start the new nodes without
+ * `initialVoters`: with it, two that you forgot to seed would begin a log of their own.
  *
  *     storage action      p------        p: persist, with the snapshot, the log and the term
  *     storage input       ---d---        d: persisted
@@ -83,12 +91,13 @@ interface Seed<C, S> {
  */
 export async function seedStore<C, S>(
   store: Store<C, S>,
-  source: Store<C, S> | { readonly position: LogPosition; readonly data: S },
+  source: Store<C, S> | { readonly position: LogPosition; readonly data: BackupData<S> },
   voters: readonly NodeId[],
 ): Promise<void> {
   const config = configOf(voters);
   requireEmpty(store, source);
-  const seed = isStore(source) ? await seedOfSurvivor(source, store) : seedOfBackup(source);
+  const given = source as Store<C, S> | Backup<S>;
+  const seed = isStore(given) ? await seedOfSurvivor(given, store) : seedOfBackup(given);
   const { term, snapshot, entries } = seed;
   await write(store, {
     type: 'persist',

@@ -22,7 +22,7 @@ function operationsOf({ cluster, id, release, machine, status$, tls }: FeedNode)
     async backup() {
       await machine.read(); // The state now has each acknowledged command.
       const { appliedPosition, state } = machine;
-      return { position: appliedPosition, data: stateCodec(codecs.snapshots).encode(state) };
+      return { position: appliedPosition, bytes: stateCodec(codecs.snapshots).encode(state) };
     },
 
     async add(learner: string) {

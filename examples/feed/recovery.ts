@@ -9,7 +9,7 @@ import type { State } from './model.js';
 import { codecs, currentCluster, home, ids, openStore } from './place.js';
 import { askLeader, running } from './processes.js';
 
-const backups = valueCodec<{ position: LogPosition; data: Uint8Array }>();
+const backups = valueCodec<{ position: LogPosition; bytes: Uint8Array }>();
 
 export async function backUp(file: string): Promise<void> {
   const backup = await askLeader('backup');
@@ -18,10 +18,10 @@ export async function backUp(file: string): Promise<void> {
   console.log(`${file} has the state at entry ${backup.position.index}`);
 }
 
-function decodeBackup(file: string, bytes: Uint8Array) {
+function decodeBackup(file: string, content: Uint8Array) {
   try {
-    const { position, data } = backups.decode(bytes);
-    return { position, data: stateCodec(codecs.snapshots).decode(data) };
+    const { position, bytes } = backups.decode(content);
+    return { position, data: stateCodec(codecs.snapshots).decode(bytes) };
   } catch (error) {
     throw new Error(`${file} is not a backup, or is incomplete: ${String(error)}`);
   }

@@ -1,6 +1,6 @@
 /** `applied$` of a state machine. */
 import fc from 'fast-check';
-import { concatMap, map, Subject, take } from 'rxjs';
+import { concatMap, map, of, Subject, take } from 'rxjs';
 import { expect, it } from 'vitest';
 import { clock } from '../../adapters/clock/clock.js';
 import { memoryNetwork } from '../../adapters/network/memory-network.js';
@@ -12,7 +12,7 @@ import type {
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
 import type { StateMachineAction } from '../../lib/index.js';
-import { clusterOf, entriesOf, loop, raft } from '../../lib/index.js';
+import { clusterOf, entriesOf, loop, origin, raft } from '../../lib/index.js';
 import { marbles } from '../marbles.js';
 
 type Event = AppliedEvent<string, string, number>;
@@ -205,6 +205,40 @@ it('the first marker precedes the changes of a reducer that works in place', () 
   action$.pipe(adapter).subscribe();
   action$.next(apply(0, '', 'ab'));
   expect(seen).toEqual([[], 'a', 'b']);
+});
+
+it('a command is emitted as it was logged, although the reducer changes it later', () => {
+  type Item = { count: number };
+  const { adapter, applied$ } = stateMachine({
+    initialState: [] as Item[],
+    reducer: (items: Item[], item: Item) => {
+      for (const each of items) each.count += 1;
+      return { state: items, result: items.push(item) };
+    },
+    save: (items) => JSON.stringify(items),
+    load: (text) => JSON.parse(text) as Item[],
+  });
+  const commands: Item[] = [];
+  applied$.subscribe((event) => 'command' in event && commands.push(event.command));
+  const command = [{ count: 0 }, { count: 0 }];
+  const entries = entriesOf(origin, [{ type: 'command', command }]);
+  of({ type: 'apply', entries } as const)
+    .pipe(adapter)
+    .subscribe();
+  expect(commands).toEqual([{ count: 0 }, { count: 0 }]);
+});
+
+it.each([
+  ['with a subscriber, a long list of entries is applied in batches', [0, 1200, 2400, 3000]],
+  ['without one, it is a single batch', [0, 3000]],
+])('%s', (title, expected) => {
+  const { machine, action$, texts, follow } = running();
+  const lengths: number[] = [];
+  if (title.startsWith('with ')) follow();
+  machine.state$.subscribe(({ length }) => lengths.push(length));
+  action$.next(apply(0, '', ...new Array<string>(5).fill('a'.repeat(600))));
+  expect(lengths).toEqual(expected);
+  expect(texts).toHaveLength(title.startsWith('with ') ? 3001 : 0);
 });
 
 it('the commands of an entry that ends the node are not emitted', () => {
