@@ -22,7 +22,7 @@ async function showStatus(): Promise<void> {
     console.log(`${id}: ${health}, certificate until ${validUntil}, ${urlOf(id)}`);
     for (const { id: peer, matchIndex, silentHeartbeats } of status.peers) {
       const kind = status.config.nonVoters.includes(peer) ? 'learner' : 'voter';
-      const lag = `lacks ${status.lastIndex - matchIndex} entries`;
+      const lag = `lags by ${status.lastIndex - matchIndex}`;
       console.log(`   ${kind} ${peer} ${lag}, silent for ${silentHeartbeats} heartbeats`);
     }
   }

@@ -181,7 +181,7 @@ it('refuses bad input and wrong steps, and no node ends', async () => {
 it('no step of the page loses a post that its source had, and each feed is exact', async () => {
   await example.type('feed leader');
   expect(await typeNext('curl -L')).toMatch(/1\n$/);
-  expect(await typeNext('/readyz')).toMatch(/ready\n[^]*voter . lacks \d+ entries/);
+  expect(await typeNext('/readyz')).toMatch(/ready\n[^]*voter . lags by \d+/);
 
   loaded = example.cluster();
   const clusters = [loaded];
