@@ -76,6 +76,12 @@ export interface LogView<C> {
   slice(from: LogIndex, to: LogIndex): LogEntries<C>;
 }
 
+/** For `selectStatus`, `roleChanged` has this as `statusLink`. A copy of the action lacks it. */
+export interface StatusLink<C = unknown, S = unknown> {
+  /** Null when the node has ended, so that a kept action does not keep the log in memory. */
+  node: Node<C, S> | null;
+}
+
 const { isSafeInteger } = Number;
 
 /**

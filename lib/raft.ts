@@ -7,9 +7,9 @@ import type { Action, CommitNotes, CoreStart } from './action.js';
 import type { RaftConfig } from './config.js';
 import { emptyEntries } from './entries.js';
 import type { Input } from './input.js';
+import type { StatusLink } from './node.js';
 import { Node } from './node.js';
 import { hasStackRoom } from './stack.js';
-import type { StatusLink } from './status.js';
 
 /**
  * Turns inputs (messages, timeouts, proposals …) into actions. Each subscription starts a new node

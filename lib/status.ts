@@ -5,7 +5,7 @@ import type { Action, Role } from './action.js';
 import type { ClusterConfig } from './cluster-config.js';
 import { isMember } from './cluster-config.js';
 import { isLeaderAlive } from './election.js';
-import type { Node } from './node.js';
+import type { Node, StatusLink } from './node.js';
 import type { LogIndex, NodeId, Term } from './position.js';
 
 /** What a node knows about itself and its cluster. */
@@ -37,12 +37,6 @@ export interface PeerStatus {
   readonly matchIndex: LogIndex;
   /** The whole heartbeat intervals that have passed since its last answer. */
   readonly silentHeartbeats: number;
-}
-
-/** The property `statusLink` of `roleChanged`. It is not enumerable, so a copy lacks it. */
-export interface StatusLink<C = unknown, S = unknown> {
-  /** Null when the node has ended, so that a kept action does not keep the log in memory. */
-  node: Node<C, S> | null;
 }
 
 /**

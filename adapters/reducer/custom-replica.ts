@@ -28,6 +28,7 @@ export {
 } from '../errors.js';
 export type { ChangeRefusalReason, Outcome } from '../errors.js';
 export type { CustomReplica, CustomReplicaOptions, Replica } from './options.js';
+export type { Action } from '../../lib/action.js';
 export type { ReplicaStreams } from './streams.js';
 export type { AppliedEvent } from '../state-machine/applied-events.js';
 export { fromRedux } from './from-redux.js';

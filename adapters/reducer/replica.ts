@@ -25,6 +25,7 @@ export type { ReplicaStatus } from '../replica/status.js';
 export type { ReadOptions } from '../replica/options.js';
 export type { DispatchOptions, Replica } from './options.js';
 export type { ClientRequest, ReplicaOptions } from './host.js';
+export type { Action } from '../../lib/action.js';
 export type { ReplicaStreams } from './streams.js';
 export type { AppliedEvent } from '../state-machine/applied-events.js';
 export type { Select } from './select.js';

@@ -13,7 +13,7 @@ import { immutableIn } from '../codec/immutable.js';
 import { isSnapshotFile, writeSnapshot } from '../codec/snapshot-store.js';
 import { offerSealOf, seal } from '../codec/state-codec.js';
 import { errorMessage } from '../errors.js';
-import type { DiskStore, SnapshotFile } from './disk/disk-store.js';
+import type { DiskStore } from './disk/disk-store.js';
 import type { Store } from './store.js';
 import { StoreError } from './store.js';
 
@@ -28,7 +28,9 @@ const location = 'seedStore';
 type Backup<S> = Pick<Snapshot<S>, 'position' | 'data'>;
 
 /** A store whose snapshots are files takes any state. */
-type BackupData<S> = [S] extends [SnapshotFile] ? unknown : S;
+type BackupData<S> = [S] extends [{ readonly digest: string; readonly pieces: number }]
+  ? unknown
+  : S;
 
 /** A `diskStore` has more than the contract. */
 type AnyStore<C, S> = Store<C, S> & Partial<Pick<DiskStore<C, S>, 'snapshots' | 'isOfReplica'>>;

@@ -100,7 +100,7 @@ describe('imports point one way', () => {
         .filter((name) => !name.startsWith('lib/'))
         .map((name) => `${file} → ${name}`),
     );
-    const allowed = ['raft', 'loop', 'selectors'].map((name) => `lib/${name}.ts → rxjs`);
+    const allowed = ['raft', 'loop', 'selectors', 'status'].map((name) => `lib/${name}.ts → rxjs`);
     expect(foreign.filter((each) => !allowed.includes(each))).toEqual([]);
   });
 
@@ -114,7 +114,7 @@ describe('imports point one way', () => {
   /** From the top down. All other modules are below these. */
   const layers = [
     ['index'],
-    ['raft', 'loop', 'selectors'],
+    ['raft', 'loop', 'selectors', 'status'],
     ['node'],
     ['take'],
     [...['election', 'replication', 'commitment', 'membership', 'compaction', 'reads', 'transfer']],
