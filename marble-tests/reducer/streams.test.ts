@@ -1,7 +1,7 @@
 /** `applied$` and `action$` of a replica. */
 import type { Observable } from 'rxjs';
 import { distinctUntilChanged, map, mergeMap, onErrorResumeNext, timer } from 'rxjs';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
 import { valueCodec } from '../../adapters/codec/values.js';
 import type { AppliedEvent, Replica } from '../../adapters/reducer/custom-replica.js';
 import { ReplicaCluster } from '../../adapters/testing/index.js';
@@ -233,10 +233,10 @@ describe('with fake timers', () => {
     expect(decode).toHaveBeenCalledTimes(2);
   });
 
-  it('a Replica of a program needs neither stream', () => {
+  it('a node has both streams, which a Replica of a program does not need', () => {
     cluster = new ReplicaCluster(word);
-    const { applied$, action$, ...rest } = { ...cluster.node('a'), ...cluster.streamsOf('a') };
-    const own: Replica<string, string, number> = rest;
-    expect([applied$, action$].filter((each) => Object.values(own).includes(each))).toEqual([]);
+    expect(Object.keys(cluster.node('a'))).toEqual(expect.arrayContaining(['applied$', 'action$']));
+    expectTypeOf<Replica<string, string, number>>().not.toHaveProperty('applied$');
+    expectTypeOf<Replica<string, string, number>>().not.toHaveProperty('action$');
   });
 });
