@@ -126,7 +126,7 @@ export function isRefusal(error: unknown): boolean {
  * objects of them, nested at most `depth` deep.
  */
 export function validateValue(value: unknown, depth: number): string | null {
-  if (typeof value === 'string') return /\p{Surrogate}/u.test(value) ? 'a lone surrogate' : null;
+  if (typeof value === 'string') return isWellFormed(value) ? null : 'a lone surrogate';
   if (typeof value === 'function' || typeof value === 'symbol') return `a ${typeof value}`;
   if (typeof value === 'bigint') {
     const isShort = BigInt.asIntN(8 * maxBigIntBytes, value) === value;
@@ -137,9 +137,26 @@ export function validateValue(value: unknown, depth: number): string | null {
   if (value instanceof Date) return Number.isNaN(value.getTime()) ? 'an invalid date' : null;
   if (depth === 0) return 'nested too deeply, or circular';
   if (Array.isArray(value)) return firstFault(value, depth);
-  if (!isRecord(value)) return 'it is not a plain object';
-  if (Object.hasOwn(value, '__proto__')) return 'a key __proto__';
-  return firstFault(Object.keys(value), 1) ?? firstFault(Object.values(value), depth);
+  return isRecord(value) ? faultOfRecord(value, depth) : 'it is not a plain object';
+}
+
+/** Browsers from before 2024 may lack the method, which is several times as fast. */
+function isWellFormed(text: string & { isWellFormed?(): boolean }): boolean {
+  return text.isWellFormed?.() ?? !/\p{Surrogate}/u.test(text);
+}
+
+/** The fault of a key goes before that of a value. */
+function faultOfRecord(record: object, depth: number): string | null {
+  if (Object.hasOwn(record, '__proto__')) return 'a key __proto__';
+  let fault: string | null = null;
+  // Unlike `Object.keys`, this loop allocates nothing.
+  for (const key in record) {
+    if (!Object.prototype.hasOwnProperty.call(record, key)) continue;
+    const faultOfKey = validateValue(key, 0);
+    if (faultOfKey !== null) return faultOfKey;
+    fault ??= validateValue(record[key as never], depth - 1);
+  }
+  return fault;
 }
 
 function firstFault(values: readonly unknown[], depth: number): string | null {
@@ -173,7 +190,7 @@ export function sizeOfValue(value: unknown, limit = Infinity): number {
 }
 
 /** Without the bytes of what it contains. */
-function ownBytes(value: unknown): number {
+export function ownBytes(value: unknown): number {
   if (typeof value === 'number') return 9;
   if (typeof value === 'string') return headerBytes + textBytes(value);
   if (typeof value === 'bigint') return headerBytes + 9 + value.toString(16).length / 2;
@@ -193,7 +210,7 @@ const nodeBuffer = /* @__PURE__ */ (() => {
 function textBytes(text: string): number {
   let bytes = text.length;
   // Node recognizes long ASCII texts several times as fast as the loop.
-  if (nodeBuffer?.Buffer.byteLength(text) === bytes) return bytes;
+  if (bytes > 16 && nodeBuffer?.Buffer.byteLength(text) === bytes) return bytes;
   for (let at = 0; at < text.length; at += 1) {
     const unit = text.charCodeAt(at);
     if (unit < 0x80) continue;

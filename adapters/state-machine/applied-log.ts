@@ -213,7 +213,8 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
 
   private applyBatch(batch: Batch, position: LogPosition): void {
     // Unpack first: if that throws after the requests were removed, their promises never settle.
-    const commands = [...this.settings.unpack(batch)];
+    const measured = this.settings.unpackMeasured?.(batch);
+    const commands = measured?.commands ?? [...this.settings.unpack(batch)];
     const proposal = this.requests.proposals.take(position);
     const pending = proposal?.type === 'batch' ? proposal.pending : [];
     let offset = 0;
@@ -233,7 +234,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
       request.reject(new CommandFailed('unpack returned fewer commands than pack was given'));
     }
     this.commandsSinceSnapshot += commands.length;
-    const batchBytes = byteLength(batch);
+    const batchBytes = measured?.bytes ?? byteLength(batch);
     for (const each of batchBytes === 0 ? commands : []) {
       this.bytesSinceSnapshot += this.settings.sizeOf(each);
     }

@@ -5,7 +5,6 @@ import type { Receiver } from '../clock/virtual-time.js';
 import { promiseOf } from '../clock/virtual-time.js';
 import { AppliedLog } from './applied-log.js';
 import { atTheCall } from './at-the-call.js';
-import { copyCommand } from './copy-command.js';
 import type { StateMachineSettings } from './options.js';
 import { Requests } from './requests.js';
 import type { StateMachine } from './state-machine.js';
@@ -46,9 +45,8 @@ export function stateMachineOf<State, Command, Result, Batch, Data>(
     requests,
     dispatch: (command) => promised((receiver) => requests.dispatch(command, receiver)),
     dispatch$: (command) => {
-      const commandOf = settings.copyCommands
-        ? kept('dispatch$', () => copyCommand(command).copy)
-        : () => command;
+      const { copy } = settings;
+      const commandOf = copy ? kept('dispatch$', () => copy(command)) : () => command;
       return observed((receiver) => requests.dispatch(commandOf(), receiver));
     },
     read: () => promised((receiver) => requests.read(receiver)),

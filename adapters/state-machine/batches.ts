@@ -1,7 +1,14 @@
 /** Guards the place where the commands and bytes of a user's program enter the log. */
 import { copyIfBytes, copyToDecode, isTrusted } from '../codec/isolation.js';
 import { isRecord } from '../codec/realms.js';
-import type { StateMachineOptions, StateMachineSettings } from './options.js';
+import { sizeOfValue, validateValue } from '../codec/values.js';
+import { copyCommand, maxCommandDepth } from './copy-command.js';
+import type {
+  MeasuredBatch,
+  PreparedCommand,
+  StateMachineOptions,
+  StateMachineSettings,
+} from './options.js';
 
 const bufferWarning =
   'rxraft: a command has a Buffer. Most codecs give it to the other nodes as a Uint8Array, whose ' +
@@ -19,17 +26,21 @@ const packedWarning =
  * the log has a copy of their bytes. Warns once of a Buffer that only the leader may get as one.
  */
 export function withGuardedBatches<State, Command, Result, Batch, Data>(
-  options: Pick<StateMachineOptions<State, Command, Result, Batch, Data>, 'pack' | 'unpack'>,
+  options: StateMachineOptions<State, Command, Result, Batch, Data>,
   settings: StateMachineSettings<State, Command, Result, Batch, Data>,
 ): StateMachineSettings<State, Command, Result, Batch, Data> {
-  const { pack, unpack } = settings;
+  const { pack, unpack, limits } = settings;
+  const sizeOf = options.sizeOf ?? ((command) => sizeOfValue(command, limits.maxCommandBytes));
+  const copying = { sizeOf, isDefault: !options.sizeOf, maxBytes: limits.maxCommandBytes };
   let hasWarned = false;
   return {
     ...settings,
-    pack: (commands) => {
+    sizeOf,
+    pack: (commands, arePlain = false) => {
+      if (!arePlain && !options.pack) requirePlain(commands);
       const batch = pack(commands);
       const kept = isTrusted(options.pack) ? batch : copyIfBytes(batch);
-      const warning = hasWarned ? null : warningOf(commands, batch);
+      const warning = hasWarned || arePlain ? null : warningOf(commands, batch);
       if (warning !== null) {
         hasWarned = true;
         console.warn(warning);
@@ -37,7 +48,67 @@ export function withGuardedBatches<State, Command, Result, Batch, Data>(
       return kept;
     },
     unpack: isTrusted(options.unpack) ? unpack : (batch) => unpack(copyToDecode(batch)),
+    ...(settings.copyCommands && {
+      copy: (command) => (typeof command === 'object' ? copyCommand(command).copy : command),
+      prepare: (command) => prepare(command, copying),
+    }),
+    // A reducer may keep a command in its state, and change it later. The log must not see that.
+    ...(options.copyCommands !== false &&
+      !options.unpack && { unpackMeasured: (batch) => copyBatch(unpack(batch), copying) }),
   };
+}
+
+interface Copying<Command> {
+  readonly sizeOf: (command: Command) => number;
+  /** `sizeOf` is `sizeOfValue`, so `copyCommand` may know its result. */
+  readonly isDefault: boolean;
+  readonly maxBytes: number;
+}
+
+function prepare<Command>(
+  command: Command,
+  { sizeOf, isDefault, maxBytes }: Copying<Command>,
+): PreparedCommand<Command> {
+  // A user's `sizeOf` runs before the copy, because it may note its result on the command.
+  const given = isDefault && typeof command === 'object' ? null : sizeOf(command);
+  if (given !== null && (typeof command !== 'object' || given > maxBytes)) {
+    return { command, bytes: given, endsBatch: false, isPlain: false };
+  }
+  const { copy, isComplete, bytes, isPlain } = copyCommand(
+    command,
+    isDefault ? maxBytes : Infinity,
+  );
+  return {
+    command: copy,
+    bytes: given ?? bytes ?? sizeOf(command),
+    endsBatch: !isComplete,
+    isPlain,
+  };
+}
+
+function copyBatch<Command>(
+  batch: readonly Command[],
+  { isDefault, maxBytes }: Copying<Command>,
+): MeasuredBatch<Command> {
+  const commands = [...batch];
+  let isMeasured = isDefault;
+  let total = 0;
+  commands.forEach((command, at) => {
+    const copied = typeof command === 'object' ? copyCommand(command) : null;
+    if (copied !== null) commands[at] = copied.copy;
+    const bytes = copied?.bytes ?? Infinity;
+    isMeasured &&= bytes <= maxBytes;
+    total += bytes;
+  });
+  return { commands, bytes: isMeasured ? total : undefined };
+}
+
+function requirePlain(commands: readonly unknown[]): void {
+  const fault = validateValue(commands, 1 + maxCommandDepth);
+  if (fault === null) return;
+  throw new TypeError(
+    `the command is not a plain value: ${fault}. Use the options pack and unpack`,
+  );
 }
 
 function warningOf(commands: readonly unknown[], batch: unknown): string | null {

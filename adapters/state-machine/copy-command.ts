@@ -1,34 +1,122 @@
+/** Copies a command, and measures and validates it in the same pass. */
 import { isRecord } from '../codec/realms.js';
+import { ownBytes, validateValue } from '../codec/values.js';
+
+/** With the list of a batch, 16 less than `valueCodec` allows: a state can contain commands. */
+export const maxCommandDepth = 47;
+
+export interface CopiedCommand<T> {
+  readonly copy: T;
+  /** False if the copy shares an object with the command. */
+  readonly isComplete: boolean;
+  /** What `sizeOfValue` returns for the command, or null if this pass can't tell. */
+  readonly bytes: number | null;
+  /** True only if `validateValue` accepts the command, and it has no byte array. */
+  readonly isPlain: boolean;
+}
 
 /**
  * Copies the arrays, plain objects, dates and bytes of a command. Other objects stay in the copy as
  * they are, and make `isComplete` false. `structuredClone` would strip their classes, and throws
- * for the proxies of Vue.
+ * for the proxies of Vue. A command of more than `maxBytes` may be returned as it is.
  */
-export function copyCommand<T>(command: T): { readonly copy: T; readonly isComplete: boolean } {
-  let isComplete = true;
-  const copies = new Map<object, unknown>();
-  const copyOf = (value: unknown): unknown => {
-    if (typeof value !== 'object' || value === null) return value;
-    if (copies.has(value)) return copies.get(value);
-    // A Buffer stays a Buffer, but its own `slice` does not copy.
-    if (value instanceof Uint8Array) return Uint8Array.prototype.slice.call(value);
-    if (value instanceof Date && value.constructor.name === 'Date') return new Date(value);
-    if (!Array.isArray(value) && !isRecord(value)) {
-      isComplete = false;
+export function copyCommand<T>(command: T, maxBytes = Infinity): CopiedCommand<T> {
+  const pass = new CopyPass(maxBytes);
+  try {
+    const copy = pass.copy(command, maxCommandDepth) as T;
+    // `sizeOfValue` counts no header for a text or for bytes that are the whole command.
+    const isMeasured = pass.isTree && typeof command !== 'string' && !ArrayBuffer.isView(command);
+    const bytes = isMeasured && pass.bytes <= maxBytes ? pass.bytes : null;
+    return { copy, isComplete: pass.isComplete, bytes, isPlain: pass.isTree && pass.isPlain };
+  } catch {
+    // The command is too large or too deep, or a getter has thrown. `sizeOf` or `pack` reports it.
+    return { copy: command, isComplete: false, bytes: null, isPlain: false };
+  }
+}
+
+/** Up to this many objects, searching a list is faster than creating a Map. */
+const maxListed = 32;
+
+class CopyPass {
+  bytes = 0;
+  isComplete = true;
+  isPlain = true;
+  /** The pass has visited all parts, and has met none of them twice. */
+  isTree = true;
+  /** The first objects, each followed by its copy. */
+  private readonly listed: object[] = [];
+  private later: Map<object, object> | null = null;
+
+  constructor(private readonly maxBytes: number) {}
+
+  copy(value: unknown, depth: number): unknown {
+    if (typeof value !== 'object' || value === null) {
+      this.addLeaf(value);
       return value;
     }
-    const copy = (Array.isArray(value) ? value.slice() : { ...value }) as Record<string, unknown>;
-    copies.set(value, copy);
-    if (Array.isArray(copy)) copy.forEach((item, at) => (copy[at] = copyOf(item)));
-    else for (const key of Object.keys(copy)) copy[key] = copyOf(copy[key]);
+    if (Array.isArray(value)) return this.knownCopy(value) ?? this.copyList(value, depth);
+    if (isRecord(value)) return this.knownCopy(value) ?? this.copyRecord(value, depth);
+    if (value instanceof Uint8Array) {
+      this.isPlain = false;
+      this.addObject(value);
+      // A Buffer stays a Buffer, but its own `slice` does not copy.
+      return Uint8Array.prototype.slice.call(value);
+    }
+    if (value instanceof Date && value.constructor.name === 'Date') {
+      this.addLeaf(value);
+      return new Date(value);
+    }
+    this.isComplete = this.isTree = false;
+    return value;
+  }
+
+  private copyList(list: readonly unknown[], depth: number): unknown[] {
+    const copy = list.slice();
+    this.enter(list, copy, depth);
+    for (let at = 0; at < copy.length; at += 1) {
+      const item = copy[at];
+      if (typeof item === 'object' && item !== null) copy[at] = this.copy(item, depth - 1);
+      else this.addLeaf(item);
+    }
     return copy;
-  };
-  try {
-    const copy = copyOf(command) as T;
-    return { copy, isComplete };
-  } catch {
-    // A getter has thrown, or the command is too deep. `pack` reports that.
-    return { copy: command, isComplete: false };
+  }
+
+  private copyRecord(record: object, depth: number): object {
+    const copy: Record<string, unknown> = { ...record };
+    this.enter(record, copy, depth);
+    for (const key in copy) {
+      if (!Object.prototype.hasOwnProperty.call(copy, key)) continue;
+      if (key === '__proto__') this.isPlain = false;
+      this.addLeaf(key);
+      const item = copy[key];
+      if (typeof item === 'object' && item !== null) copy[key] = this.copy(item, depth - 1);
+      else this.addLeaf(item);
+    }
+    return copy;
+  }
+
+  private addLeaf(value: unknown): void {
+    this.bytes += ownBytes(value);
+    this.isPlain &&= validateValue(value, 0) === null;
+  }
+
+  private addObject(value: object): void {
+    this.bytes += ownBytes(value);
+    if (this.bytes > this.maxBytes) throw new RangeError('the command is too large');
+  }
+
+  private enter(original: object, copy: object, depth: number): void {
+    this.addObject(original);
+    if (depth <= 0) this.isPlain = false;
+    if (this.listed.length < 2 * maxListed) this.listed.push(original, copy);
+    else (this.later ??= new Map()).set(original, copy);
+  }
+
+  /** An object that occurs twice in the command is one object in the copy, too. */
+  private knownCopy(original: object): object | undefined {
+    const at = this.listed.indexOf(original);
+    const copy = at < 0 ? this.later?.get(original) : this.listed[at + 1];
+    if (copy !== undefined) this.isTree = false;
+    return copy;
   }
 }

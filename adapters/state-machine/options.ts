@@ -3,8 +3,6 @@ import type { SchedulerLike } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
 import type { LogEntries } from '../../lib/entries.js';
 import type { LogIndex, LogPosition } from '../../lib/position.js';
-import { validateValue, sizeOfValue } from '../codec/values.js';
-import { copyCommand } from './copy-command.js';
 import { isBareState } from './outcome.js';
 
 /**
@@ -177,12 +175,36 @@ export interface SnapshotPolicy {
   readonly ms?: number;
 }
 
-/** The options with their defaults. */
+/** A command as it goes into a batch. */
+export interface PreparedCommand<Command> {
+  readonly command: Command;
+  /** By `sizeOf`. */
+  readonly bytes: number;
+  /** It has objects that the caller may still change, so it is packed at once. */
+  readonly endsBatch?: boolean;
+  /** It is valid for the default `pack`, and has no byte array. */
+  readonly isPlain?: boolean;
+}
+
+export interface MeasuredBatch<Command> {
+  readonly commands: readonly Command[];
+  /** The sum of `sizeOf`, if it is known. */
+  readonly bytes: number | undefined;
+}
+
+/** The options with their defaults. Those for plain commands are in `withGuardedBatches`. */
 export interface StateMachineSettings<State, Command, Result, Batch, Data> {
   readonly reducer: Reducer<State, Command, Result>;
   readonly initialState: State;
-  readonly pack: (commands: readonly Command[]) => Batch;
+  /** `arePlain`: each command was prepared with `isPlain`. */
+  readonly pack: (commands: readonly Command[], arePlain?: boolean) => Batch;
   readonly unpack: (batch: Batch) => readonly Command[];
+  /** Replaces `sizeOf` in `dispatch`, and throws what it throws. */
+  readonly prepare?: (command: Command) => PreparedCommand<Command>;
+  /** Replaces `unpack`. */
+  readonly unpackMeasured?: (batch: Batch) => MeasuredBatch<Command>;
+  /** For `dispatch$` and `applied$`. Absent without `copyCommands`. */
+  readonly copy?: (command: Command) => Command;
   readonly trailerBytes: number;
   readonly copyCommands: boolean;
   readonly save: (state: State) => Data | undefined | Promise<Data | undefined>;
@@ -231,16 +253,13 @@ export function stateMachineSettings<State, Command, Result, Batch, Data>(
   if (trailerBytes > 0 && limits.maxBatchCommands > commandsPerEntry - 1) {
     limits.maxBatchCommands = commandsPerEntry - 1;
   }
-  // A reducer may keep a command in its state, and change it later. The log must not see that.
-  const commandsOf = (batch: readonly Command[]): readonly Command[] =>
-    options.copyCommands === false ? batch : [...batch].map(copyOf);
   return {
     reducer: options.reducer,
     initialState: options.initialState,
     // The casts match the defaults of the type parameters: Batch is the list of commands, and Data
     // is the state.
-    pack: options.pack ?? ((commands) => plain(commands) as Batch),
-    unpack: options.unpack ?? ((batch) => commandsOf(batch as readonly Command[])),
+    pack: options.pack ?? ((commands) => commands as Batch),
+    unpack: options.unpack ?? ((batch) => batch as readonly Command[]),
     trailerBytes,
     copyCommands: options.copyCommands ?? true,
     save: options.save ?? ((state) => state as unknown as Data),
@@ -250,26 +269,11 @@ export function stateMachineSettings<State, Command, Result, Batch, Data>(
     sizeOfSnapshot: options.sizeOfSnapshot ?? byteLength,
     maxLog: options.maxLog ?? { entries: Infinity, bytes: Infinity },
     backlogOf: options.backlogOf ?? (() => ({ entries: 0, bytes: 0 })),
-    sizeOf: options.sizeOf ?? ((command) => sizeOfValue(command, limits.maxCommandBytes)),
+    sizeOf: options.sizeOf ?? byteLength,
     check: options.check,
     limits,
     scheduler: options.scheduler ?? null,
   };
-}
-
-function copyOf<Command>(command: Command): Command {
-  return typeof command === 'object' ? copyCommand(command).copy : command;
-}
-
-/** 16 levels less than `valueCodec` allows, so that the state can contain the commands. */
-const depth = 48;
-
-function plain<T>(commands: T): T {
-  const fault = validateValue(commands, depth);
-  if (fault === null) return commands;
-  throw new TypeError(
-    `the command is not a plain value: ${fault}. Use the options pack and unpack`,
-  );
 }
 
 /** The length of bytes or text, else 0. */

@@ -9,8 +9,7 @@ import type { StateMachineInput } from '../../lib/input.js';
 import type { LogPosition, NodeId } from '../../lib/position.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { CommandTooLarge, RequestError, NotApplied, refusalError } from '../errors.js';
-import { copyCommand } from './copy-command.js';
-import type { StateMachineSettings } from './options.js';
+import type { PreparedCommand, StateMachineSettings } from './options.js';
 import { byteLength } from './options.js';
 import type { Proposal, PendingRequest } from './pending.js';
 import { Proposals, AdmissionLimit } from './pending.js';
@@ -27,6 +26,7 @@ export class Requests<State, Command, Result, Batch, Data> {
   private commands: Command[] = [];
   private pendingCommands: PendingRequest<Result>[] = [];
   private bytes = 0;
+  private arePlain = true;
   private pendingReads: PendingRequest<State>[] = [];
   private turn: Subscription | null = null;
   private isHeld = false;
@@ -43,19 +43,19 @@ export class Requests<State, Command, Result, Batch, Data> {
 
   dispatch(command: Command, receiver: Receiver<Result>): void {
     if (this.send === null) return receiver.reject(new NotApplied(this.stoppedReason));
-    const bytes = this.measure(command);
-    if (bytes instanceof RequestError) return receiver.reject(bytes);
+    const prepared = this.prepare(command);
+    if (prepared instanceof Error) return receiver.reject(prepared);
+    const { bytes } = prepared;
     const request = this.admission.admit(bytes, receiver);
     if (request === null) return;
-    const copied =
-      this.settings.copyCommands && typeof command === 'object' ? copyCommand(command) : null;
     const { maxBatchBytes, maxBatchCommands } = this.settings.limits;
     if (this.bytes + bytes > maxBatchBytes || this.commands.length >= maxBatchCommands)
       this.propose();
-    this.commands.push(copied ? copied.copy : command);
+    this.commands.push(prepared.command);
     this.pendingCommands.push(request);
     this.bytes += bytes;
-    if (copied?.isComplete === false) this.propose();
+    this.arePlain &&= prepared.isPlain === true;
+    if (prepared.endsBatch) this.propose();
     this.endTurn();
   }
 
@@ -147,21 +147,22 @@ export class Requests<State, Command, Result, Batch, Data> {
   }
 
   private propose(): void {
-    const { commands, pendingCommands } = this;
+    const { commands, pendingCommands, arePlain } = this;
     if (commands.length === 0) return;
     this.commands = [];
     this.pendingCommands = [];
     this.bytes = 0;
-    this.proposeBatch(commands, pendingCommands);
+    this.arePlain = true;
+    this.proposeBatch(commands, pendingCommands, arePlain);
   }
 
-  private measure(command: Command): number | RequestError {
-    const { sizeOf, limits } = this.settings;
+  private prepare(command: Command): PreparedCommand<Command> | RequestError {
+    const { prepare, sizeOf, limits } = this.settings;
     try {
-      const bytes = sizeOf(command);
-      return bytes > limits.maxCommandBytes
-        ? new CommandTooLarge(bytes, limits.maxCommandBytes)
-        : bytes;
+      const prepared = prepare?.(command) ?? { command, bytes: sizeOf(command) };
+      return prepared.bytes > limits.maxCommandBytes
+        ? new CommandTooLarge(prepared.bytes, limits.maxCommandBytes)
+        : prepared;
     } catch (cause) {
       return new NotApplied("sizeOf can't measure the command", { cause });
     }
@@ -171,8 +172,9 @@ export class Requests<State, Command, Result, Batch, Data> {
   private proposeBatch(
     commands: readonly Command[],
     pending: readonly PendingRequest<Result>[],
+    arePlain = false,
   ): void {
-    const batch = this.pack(commands);
+    const batch = this.pack(commands, arePlain);
     if (!(batch instanceof RequestError)) {
       this.sendProposal({ type: 'batch', pending }, (proposal) => ({
         type: 'proposed',
@@ -186,11 +188,11 @@ export class Requests<State, Command, Result, Batch, Data> {
     }
   }
 
-  private pack(commands: readonly Command[]): Batch | RequestError {
+  private pack(commands: readonly Command[], arePlain: boolean): Batch | RequestError {
     const { pack, limits, trailerBytes } = this.settings;
     let batch: Batch;
     try {
-      batch = pack(commands);
+      batch = pack(commands, arePlain);
     } catch (cause) {
       return new NotApplied("the command can't be packed", { cause });
     }

@@ -1,7 +1,6 @@
 /** Gives a state machine its `applied$`. The nodes of replicas and rooms run without this file. */
 import { AppliedEvents } from './applied-events.js';
 import { stateMachineOf } from './assemble.js';
-import { copyCommand } from './copy-command.js';
 import type { StateMachineSettings } from './options.js';
 import { requireOutcome } from './options.js';
 import type { ObservedStateMachine } from './state-machine.js';
@@ -21,8 +20,7 @@ export function observedMachineOf<State, Command, Result, Batch, Data>(
     reducer: (state, command, at) => {
       if (!events.beforeCommand(at)) return settings.reducer(state, command, at);
       // The reducer may keep its command in the state, and change it with a later one.
-      const isShared = settings.copyCommands && typeof command === 'object';
-      const reported = isShared ? copyCommand(command).copy : command;
+      const reported = settings.copy ? settings.copy(command) : command;
       try {
         const outcome = settings.reducer(state, command, at);
         requireOutcome(outcome, state);

@@ -78,37 +78,43 @@ function sizeOf({ parts, bytes }: Kept): number {
 }
 
 /** An operator between the network and the store may change a command in place. */
-function isUnchanged(command: unknown, { parts, bytes }: Kept): boolean {
-  const now = partsOf(command, bytes);
-  return now?.length === parts.length && now.every((part, at) => Object.is(part, parts[at]));
+function isUnchanged(command: unknown, { parts }: Kept): boolean {
+  let at = 0;
+  const isSame = everyPart(command, (part) => at < parts.length && Object.is(part, parts[at++]));
+  return isSame && at === parts.length;
+}
+
+/** Null if `everyPart` fails, or if there are far more parts than bytes, as in a shared graph. */
+function partsOf(command: unknown, bytes: Uint8Array): unknown[] | null {
+  const parts: unknown[] = [];
+  const maxParts = 8 * bytes.length + 1;
+  return everyPart(command, (part) => parts.push(part) <= maxParts) ? parts : null;
 }
 
 /**
- * The command, and all objects, sizes, keys and values within it. Null if it has an instance of a
- * class, which may hide its parts, or far more parts than bytes, as a circular command does.
+ * Tests a value, and all objects, keys and values within it. False also if it has an instance
+ * of a class, which may hide its parts, or is deeper than `depth`, as a circular value is.
  */
-function partsOf(command: unknown, bytes: Uint8Array): unknown[] | null {
-  const parts = [command];
-  // The loop also reaches the parts that it adds.
-  for (const part of parts) {
-    if (typeof part !== 'object' || part === null) continue;
-    if (parts.length > 8 * bytes.length) return null;
-    const type: unknown = Object.getPrototypeOf(part);
-    if (type === Array.prototype) {
-      parts.push((part as unknown[]).length);
-      for (const item of part as unknown[]) parts.push(item);
-    } else if (isRecord(part)) {
-      const keys = Object.keys(part);
-      parts.push(keys.length);
-      for (const key of keys) parts.push(key, (part as Record<string, unknown>)[key]);
-    } else if (type === Date.prototype) {
-      parts.push((part as Date).getTime());
-    } else if (type === Uint8Array.prototype || type === Buffer.prototype) {
-      const { buffer, byteOffset, length } = part as Uint8Array;
-      parts.push(Buffer.from(buffer, byteOffset, length).toString('latin1'));
-    } else {
-      return null;
-    }
+function everyPart(value: unknown, test: (part: unknown) => boolean, depth = 256): boolean {
+  if (!test(value)) return false;
+  if (typeof value !== 'object' || value === null) return true;
+  if (depth === 0) return false;
+  const type: unknown = Object.getPrototypeOf(value);
+  if (type === Array.prototype) {
+    for (const item of value as unknown[]) if (!everyPart(item, test, depth - 1)) return false;
+    return test(end);
   }
-  return parts;
+  if (type === Object.prototype || isRecord(value)) {
+    for (const key in value) {
+      if (!test(key) || !everyPart(value[key as never], test, depth - 1)) return false;
+    }
+    return test(end);
+  }
+  if (type === Date.prototype) return test((value as Date).getTime());
+  if (type !== Uint8Array.prototype && type !== Buffer.prototype) return false;
+  const { buffer, byteOffset, length } = value as Uint8Array;
+  return test(Buffer.from(buffer, byteOffset, length).toString('latin1'));
 }
+
+/** The part that ends a list or a record. */
+const end = Symbol('end');
