@@ -1,10 +1,6 @@
-/**
- * Draws the ratios as bars on a logarithmic scale, with a tick for each aim. The result is an SVG
- * for light and dark backgrounds.
- */
+/** Draws the ratios as bars on a logarithmic scale, in an SVG for light and dark backgrounds. */
 import { formatNumber } from './number.js';
 import type { Row } from './row.js';
-import { isMet } from './row.js';
 
 const width = 900;
 const left = 380;
@@ -15,20 +11,19 @@ const top = 56;
 const style = `
     text { font: 13px system-ui, sans-serif; fill: #24292f; }
     .quiet { fill: #57606a; font-size: 12px; }
-    .met { fill: #1a7f5a; } .missed { fill: #c4622d; } .plain { fill: #4a7ab5; }
-    .one { stroke: #8c959f; } .aim { stroke: #24292f; stroke-width: 2; }
+    .faster { fill: #1a7f5a; } .slower { fill: #c4622d; }
+    .one { stroke: #8c959f; }
     @media (prefers-color-scheme: dark) {
       text { fill: #e6edf3; } .quiet { fill: #9198a1; }
-      .met { fill: #3fb68b; } .missed { fill: #e08a5b; } .plain { fill: #6f9fd8; }
-      .aim { stroke: #e6edf3; }
+      .faster { fill: #3fb68b; } .slower { fill: #e08a5b; }
     }`;
 
 /** A bar for each row that has a ratio. */
 export function chart(rows: readonly Row[], machine: string): string {
   const bars = rows.filter((row) => row.ratio !== undefined);
-  const ends = bars.flatMap(({ ratio, aim }) => [ratio ?? 1, ratioAim(aim) ?? 1]);
-  const least = Math.min(0.5, ...ends);
-  const most = Math.max(2, ...ends);
+  const ratios = bars.map(({ ratio = 1 }) => ratio);
+  const least = Math.min(0.5, ...ratios);
+  const most = Math.max(2, ...ratios);
   const x = (value: number): number => {
     const share = Math.log(value / least) / Math.log(most / least);
     return round(left + share * (width - left - right));
@@ -40,7 +35,7 @@ export function chart(rows: readonly Row[], machine: string): string {
     `    aria-label="Speed relative to the baseline">`,
     `  <style>${style}\n  </style>`,
     `  <text x="12" y="24">Speed relative to the baseline</text>`,
-    `  <text class="quiet" x="12" y="42">Ticks are aims. ${escaped(machine)}</text>`,
+    `  <text class="quiet" x="12" y="42">${escaped(machine)}</text>`,
     `  <line class="one" x1="${one}" x2="${one}" y1="${top - 6}" y2="${height - 34}"/>`,
     ...bars.flatMap((row, at) => bar(row, top + at * lineHeight, x)),
     `  <text class="quiet" x="${one}" y="${height - 16}" text-anchor="middle">equal</text>`,
@@ -50,25 +45,16 @@ export function chart(rows: readonly Row[], machine: string): string {
 }
 
 function bar(row: Row, y: number, x: (value: number) => number): string[] {
-  const { ratio = 1, aim } = row;
+  const { ratio = 1 } = row;
   const [from, to] = ratio < 1 ? [x(ratio), x(1)] : [x(1), x(ratio)];
-  const name = isMet(row) === null ? 'plain' : isMet(row) === true ? 'met' : 'missed';
+  const name = ratio < 1 ? 'slower' : 'faster';
   const label = `${row.case}${row.baseline === undefined ? '' : ` / ${row.baseline.name}`}`;
-  const tick = ratioAim(aim);
-  const end = Math.max(to, tick === null ? 0 : x(tick)) + 6;
   const barWidth = round(Math.max(1, to - from));
   return [
     `  <text x="${left - 12}" y="${y + 13}" text-anchor="end">${escaped(label)}</text>`,
     `  <rect class="${name}" x="${from}" y="${y + 2}" width="${barWidth}" height="14" rx="2"/>`,
-    ...(tick === null
-      ? []
-      : [`  <line class="aim" x1="${x(tick)}" x2="${x(tick)}" y1="${y}" y2="${y + 18}"/>`]),
-    `  <text class="quiet" x="${end}" y="${y + 13}">${formatNumber(ratio)}</text>`,
+    `  <text class="quiet" x="${to + 6}" y="${y + 13}">${formatNumber(ratio)}</text>`,
   ];
-}
-
-function ratioAim(aim: Row['aim']): number | null {
-  return aim?.of === 'ratio' ? (aim.least ?? aim.most ?? null) : null;
 }
 
 const round = (value: number): number => Math.round(value * 10) / 10;

@@ -28,7 +28,6 @@ import { Reporter } from './reporter.js';
 import type { Effort } from './rounds.js';
 import { full, quick } from './rounds.js';
 import type { Row } from './row.js';
-import { isMet } from './row.js';
 import { sizePart } from './size/part.js';
 import { snapshotsPart } from './size/snapshots-part.js';
 import { launchPart } from './start/launch-part.js';
@@ -142,9 +141,6 @@ async function run(chosen: readonly Part[], options: Options): Promise<void> {
   }
   console.log(`\nMeasured on ${machine}.`);
   for (const note of notes) console.log(note);
-  const missed = rows.filter((row) => isMet(row) === false).length;
-  const met = rows.filter((row) => isMet(row) === true).length;
-  if (met + missed > 0) console.log(`Aims: ${met} met, ${missed} missed.`);
 }
 
 function effortOf({ quick: isQuick, rounds }: Options): Effort {

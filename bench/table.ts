@@ -1,11 +1,10 @@
 /** Formats the results as a table for a terminal. */
 import { formatNumber } from './number.js';
-import type { Aim, Row, Unit } from './row.js';
-import { isMet } from './row.js';
+import type { Row, Unit } from './row.js';
 
 const unitNames: Record<Unit, string> = { ns: 'ns', µs: 'µs', ms: 'ms', MB: 'MB', perSecond: '/s' };
 
-const titles = ['case', 'measured', 'baseline', 'ratio', 'aim', ''];
+const titles = ['case', 'measured', 'baseline', 'ratio'];
 
 /** Returns lines with aligned columns. */
 export function table(rows: readonly Row[]): string[] {
@@ -27,7 +26,6 @@ export function table(rows: readonly Row[]): string[] {
 
 function cells(row: Row): string[] {
   const unit = unitNames[row.unit];
-  const met = isMet(row);
   return [
     row.case,
     `${formatNumber(row.value)} ${unit}`,
@@ -35,21 +33,7 @@ function cells(row: Row): string[] {
       ? ''
       : `${row.baseline.name} ${formatNumber(row.baseline.value)} ${unit}`,
     row.ratio === undefined ? '' : formatNumber(row.ratio),
-    row.aim === undefined ? '' : aimText(row.aim, unit),
-    met === null ? '' : met ? 'yes' : 'no',
   ];
-}
-
-/** Without trailing zeros: 1, not 1.00. */
-function trimmed(value: number): string {
-  return String(Math.round(value * 100) / 100);
-}
-
-function aimText({ of, least, most }: Aim, unit: string): string {
-  const suffix = of === 'value' ? ` ${unit}` : '';
-  return least === undefined
-    ? `≤ ${trimmed(most ?? NaN)}${suffix}`
-    : `≥ ${trimmed(least)}${suffix}`;
 }
 
 function details(row: Row | undefined): string[] {

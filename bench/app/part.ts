@@ -30,10 +30,9 @@ export const appPart: Part = {
 async function measure(folder: string, context: Context): Promise<Row[]> {
   const keys = 1_000_000 * context.effort.share;
   const blocks = keys / blockKeys;
-  const aims = { put: { perSecond: 0.6 }, etcd: { perSecond: 20 }, without: { perSecond: 0.9 } };
   const compare = async (name: string, all: ClusterContender[], among = keys): Promise<Row[]> => {
-    const each = { name, load: { clients: 64, keys: among }, aims };
-    return rowsOf('app', each, await rounds(context, all, each));
+    const each = { name, load: { clients: 64, keys: among } };
+    return rowsOf('app', name, await rounds(context, all, each));
   };
   const app = await appCluster(folder);
   const started: ClusterContender[] = [app];
@@ -88,6 +87,5 @@ function withQueries(app: AppCluster, blocks: number): ClusterContender {
 }
 
 function memoryRow(name: string, app: AppCluster): Row {
-  const aim = { of: 'value', most: 700 } as const;
-  return rowOf({ part: 'app', case: name, unit: 'MB', aim }, [peakOf(app)]);
+  return rowOf({ part: 'app', case: name, unit: 'MB' }, [peakOf(app)]);
 }

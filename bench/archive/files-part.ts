@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { inFolder } from '../cluster/part.js';
 import type { Context, Part } from '../part.js';
-import type { Aim, Row } from '../row.js';
+import type { Row } from '../row.js';
 import { rowOf } from '../row.js';
 import { writeSmallFiles } from './small-files.js';
 import type { Run } from './small-heap.js';
@@ -34,7 +34,7 @@ async function measure(folder: string, { effort, progress }: Context): Promise<R
     const bases = Array.from({ length: days }, (_, day) => (day + 1) * filesPerDay);
     await writeSmallFiles(join(pathOf(last), 'history', 'a'), { last, bases });
   }
-  const compare = async (name: string, run: (files: number) => Promise<Run>, aim?: Aim) => {
+  const compare = async (name: string, run: (files: number) => Promise<Run>) => {
     const [many, few]: [Run[], Run[]] = [[], []];
     for (let round = 1; round <= Math.min(effort.rounds, maxRounds); round += 1) {
       progress(`${name}, round ${round}`);
@@ -42,21 +42,18 @@ async function measure(folder: string, { effort, progress }: Context): Promise<R
       many.push(long);
       few.push(short);
     }
-    const row = (text: string, unit: 'ms' | 'MB', field: keyof Run, goal?: Aim): Row =>
+    const row = (text: string, unit: 'ms' | 'MB', field: keyof Run): Row =>
       rowOf(
-        { part, case: `${text}, ${10 * small} files`, unit, ...(goal && { aim: goal }) },
+        { part, case: `${text}, ${10 * small} files`, unit },
         many.map((each) => each[field]),
         { name: `${small} files`, values: few.map((each) => each[field]) },
       );
-    return [row(name, 'ms', 'ms', aim), row(`${name}: peak memory`, 'MB', 'peakMB')];
+    return [row(name, 'ms', 'ms'), row(`${name}: peak memory`, 'MB', 'peakMB')];
   };
   const get = (files: number): Promise<Run> =>
     runCommand(String(files), 'get', 'k', '--from', pathOf(files));
   const verify = (files: number): Promise<Run> => runCommand('complete', 'verify', pathOf(files));
-  return [
-    ...(await compare('get', get)),
-    ...(await compare('verify', verify, { of: 'ratio', least: 1 / 12 })),
-  ];
+  return [...(await compare('get', get)), ...(await compare('verify', verify))];
 }
 
 /** Repeats a short run during a long one, so that both meet the same load. Takes the mean time. */

@@ -9,7 +9,7 @@ import { inFolder } from '../cluster/part.js';
 import { elapsedMs } from '../on-disk/comments-node.js';
 import type { Context, Part } from '../part.js';
 import { alternate } from '../rounds.js';
-import type { Aim, Heading, Row } from '../row.js';
+import type { Heading, Row } from '../row.js';
 import { rowOf } from '../row.js';
 import { randomTransfers } from '../transfers/bank.js';
 import { Contender } from '../transfers/contender.js';
@@ -73,19 +73,15 @@ async function transfers(
   // Other commands would begin at the newest base, and so skip writes.
   const replayMs = await timeOf('verify', join(archive, 'n0'));
   const [own = [], values = []] = rates;
-  const heading = (text: string, unit: Row['unit'], aim: Aim): Heading => ({
+  const heading = (text: string, unit: Row['unit']): Heading => ({
     part,
     case: `${name}: ${text}`,
     unit,
-    aim,
   });
   return [
-    rowOf(heading('transfers', 'perSecond', { of: 'ratio', least: 0.9 }), own, {
-      name: plain.name,
-      values,
-    }),
-    rowOf(heading('largest lag', 'ms', { of: 'value', most: 2000 }), [seen.lagMs]),
-    rowOf(heading('replay', 'ms', { of: 'ratio', least: 10 }), [replayMs], {
+    rowOf(heading('transfers', 'perSecond'), own, { name: plain.name, values }),
+    rowOf(heading('largest lag', 'ms'), [seen.lagMs]),
+    rowOf(heading('replay', 'ms'), [replayMs], {
       name: 'the writes',
       values: [seen.writeMs],
     }),
@@ -116,16 +112,10 @@ async function growth(folder: string, { effort, progress }: Context): Promise<Ro
     const archive = await fillArchive(home, records);
     times.push(await timeOf('export', join(home, 'all.jsonl'), '--from', archive));
   }
-  return rowOf(
-    {
-      part,
-      case: `export of ${10 * small} records`,
-      unit: 'ms',
-      aim: { of: 'ratio', least: 1 / 12 },
-    },
-    times.slice(0, 1),
-    { name: `${small} records`, values: times.slice(1) },
-  );
+  return rowOf({ part, case: `export of ${10 * small} records`, unit: 'ms' }, times.slice(0, 1), {
+    name: `${small} records`,
+    values: times.slice(1),
+  });
 }
 
 /** Of a command of `rxraft`, with the start of its process. Rejects if the command fails. */

@@ -64,10 +64,7 @@ async function measure(
   const [bytes = NaN, , baselineBytes = NaN] = all.map((each) => each.bytesPerPage);
   const heading = { part: 'board', case: `one ${name} card`, unit: 'ms' } as const;
   return [
-    rowOf({ ...heading, aim: { of: 'ratio', least: 1 / 3 } }, own, {
-      name: '50 cards',
-      values: small,
-    }),
+    rowOf(heading, own, { name: '50 cards', values: small }),
     rowOf({ ...heading, more: { bytes, baselineBytes } }, own, { name: 'plain ws', values: plain }),
   ];
 }

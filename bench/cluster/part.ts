@@ -16,14 +16,10 @@ import type { Load, Measured } from './load.js';
 import { smallValues } from './load.js';
 import { programs, rxraftCluster } from './rxraft.js';
 
-/** A load, and the lowest ratios that rxraft aims at, by the name of the other contender. */
 interface Case {
   readonly name: string;
   readonly load: Pick<Load, 'clients'> & Partial<Load>;
-  readonly aims: Readonly<Record<string, Aims>>;
 }
-
-type Aims = Partial<Record<'perSecond' | 'p99Ms' | 'cpuUs', number>>;
 
 /** Starts a contender in a folder. Null: it is left out. */
 type Start = (folder: string, context: Context) => Promise<ClusterContender | null>;
@@ -38,8 +34,8 @@ const replicas: Start = async (folder) => {
   };
 };
 
-const withClients = (clients: number, aims: Case['aims'], load: Partial<Load> = {}): Case => {
-  return { name: `${clients} client${clients === 1 ? '' : 's'}`, load: { clients, ...load }, aims };
+const withClients = (clients: number, load: Partial<Load> = {}): Case => {
+  return { name: `${clients} client${clients === 1 ? '' : 's'}`, load: { clients, ...load } };
 };
 
 export const clusterPart: Part = {
@@ -51,10 +47,10 @@ export const clusterPart: Part = {
       'cluster',
       [rxraft, etcdCluster],
       [
-        withClients(1, { etcd: { perSecond: 1.2 } }),
-        withClients(16, {}),
-        withClients(256, { etcd: { perSecond: 4 } }),
-        { ...withClients(256, {}, { via: 'follower' }), name: '256 clients of a follower' },
+        withClients(1),
+        withClients(16),
+        withClients(256),
+        { ...withClients(256, { via: 'follower' }), name: '256 clients of a follower' },
       ],
     ),
 };
@@ -63,7 +59,7 @@ export const readsPart: Part = {
   name: 'reads',
   about: 'linearizable reads of the same cluster',
   run: (context) => {
-    const cases = [1, 256].map((clients) => withClients(clients, {}, { work: 'get' }));
+    const cases = [1, 256].map((clients) => withClients(clients, { work: 'get' }));
     return compare(context, 'reads', [rxraft, etcdCluster], cases);
   },
 };
@@ -75,7 +71,7 @@ export const valuesPart: Part = {
     const rows: Row[] = [];
     for (const kB of [10, 100, 1000]) {
       const load = { clients: 16, keys: 100, valueBytes: kB * 1000 };
-      const cases = [{ name: `${kB} kB`, load, aims: { etcd: { perSecond: 1 } } }];
+      const cases = [{ name: `${kB} kB`, load }];
       // New clusters for each size, because etcd keeps all old values.
       rows.push(...(await compare(context, 'values', [rxraft, etcdCluster], cases)));
     }
@@ -93,9 +89,7 @@ export const nodesPart: Part = {
         (folder) => rxraftCluster(folder, 'rxraft', { nodes }),
         (folder) => etcdCluster(folder, context, nodes),
       ];
-      const cases = [
-        { ...withClients(1, { etcd: { perSecond: 1 } }), name: `cluster of ${nodes}` },
-      ];
+      const cases = [{ ...withClients(1), name: `cluster of ${nodes}` }];
       rows.push(...(await compare(context, 'nodes', starts, cases)));
     }
     return rows;
@@ -106,7 +100,7 @@ export const dispatchPart: Part = {
   name: 'dispatch',
   about: 'commands of a replica() with an OrderedMap, beside puts',
   run: (context) => {
-    const cases = [1, 64].map((clients) => withClients(clients, { put: { perSecond: 0.8 } }));
+    const cases = [1, 64].map((clients) => withClients(clients));
     return compare(
       context,
       'dispatch',
@@ -155,7 +149,7 @@ function compare(
       }
       const rows: Row[] = [];
       for (const each of cases)
-        rows.push(...rowsOf(part, each, await rounds(context, contenders, each)));
+        rows.push(...rowsOf(part, each.name, await rounds(context, contenders, each)));
       return rows;
     } finally {
       for (const each of contenders) each.stop();
@@ -205,19 +199,8 @@ function cpuOf({ processes }: ClusterContender): number {
   return processes.reduce((sum, each) => sum + each.cpuMs(), 0);
 }
 
-const measures = [
-  { what: 'perSecond', suffix: '', unit: 'perSecond' },
-  { what: 'p99Ms', suffix: ', p99', unit: 'ms' },
-  { what: 'cpuUs', suffix: ', CPU', unit: 'µs' },
-] as const;
-
-/** Rows for the throughput, and for each further measure that has an aim. */
-export function rowsOf(
-  part: string,
-  { name, aims }: Case,
-  [own, ...others]: readonly Rounds[],
-): Row[] {
-  const rounds = own?.rounds ?? [];
+/** A row of the throughput for each other contender. The first row has the other measures. */
+export function rowsOf(part: string, name: string, [own, ...others]: readonly Rounds[]): Row[] {
   const valuesOf = (from: readonly Round[], what: keyof Round): number[] =>
     from.map((each) => each[what]);
   const more = Object.fromEntries(
@@ -232,17 +215,11 @@ export function rowsOf(
           ],
     ),
   );
-  if (others.length === 0) {
-    return [rowOf({ part, case: name, unit: 'perSecond', more }, valuesOf(rounds, 'perSecond'))];
-  }
-  const rows = others.flatMap((other) =>
-    measures.flatMap(({ what, suffix, unit }) => {
-      const least = aims[other.name]?.[what];
-      if (least === undefined && what !== 'perSecond') return [];
-      const aim = least === undefined ? {} : { aim: { of: 'ratio', least } as const };
-      const baseline = { name: other.name, values: valuesOf(other.rounds, what) };
-      return rowOf({ part, case: name + suffix, unit, ...aim }, valuesOf(rounds, what), baseline);
-    }),
+  const heading = { part, case: name, unit: 'perSecond' } as const;
+  const rates = valuesOf(own?.rounds ?? [], 'perSecond');
+  if (others.length === 0) return [rowOf({ ...heading, more }, rates)];
+  const rows = others.map((other) =>
+    rowOf(heading, rates, { name: other.name, values: valuesOf(other.rounds, 'perSecond') }),
   );
   return rows.map((row, at) => (at === 0 ? { ...row, more } : row));
 }

@@ -47,10 +47,9 @@ export const recordPart: Part = {
     }),
 };
 
-/** `least` is the target ratio. Functions have no target, because they run for every state. */
 const selections = [
-  { name: 'by key', flag: '--subscribers=1000', least: 0.97 },
-  { name: 'by function', flag: '--selectors=1000', least: null },
+  { name: 'by key', flag: '--subscribers=1000' },
+  { name: 'by function', flag: '--selectors=1000' },
 ];
 
 export const selectPart: Part = {
@@ -60,7 +59,7 @@ export const selectPart: Part = {
     const keys = 1_000_000 * effort.share;
     const seconds = 90 * effort.share;
     const rows: Row[] = [];
-    for (const { name, flag, least } of selections) {
+    for (const { name, flag } of selections) {
       progress(name);
       const answers = await inFolder(async (folder) => {
         const flagsOf = (): string[] => [`--records=${keys}`, flag];
@@ -71,7 +70,7 @@ export const selectPart: Part = {
         const load = { ...smallValues, work: 'dispatch', clients: 64, keys, seconds } as const;
         return answersByPeriod(cluster, load).finally(() => cluster.stop());
       });
-      rows.push(rowOfPeriods('select', name, answers, least));
+      rows.push(rowOfPeriods('select', name, answers));
     }
     return rows;
   },
@@ -92,12 +91,7 @@ async function answersByPeriod(
   return answers;
 }
 
-function rowOfPeriods(
-  part: string,
-  name: string,
-  answers: ReadonlyMap<number, number>,
-  least: number | null = 0.97,
-): Row {
+function rowOfPeriods(part: string, name: string, answers: ReadonlyMap<number, number>): Row {
   const count = (period: number): number => answers.get(period) ?? 0;
   const [first, last] = [Math.min(...answers.keys()), Math.max(...answers.keys())];
   // Compilers warm up at the beginning, and the last period is not complete.
@@ -120,7 +114,6 @@ function rowOfPeriods(
     value: on * perSecond,
     ratio: on / off,
     baseline: { name: 'off', value: off * perSecond },
-    ...(least !== null && { aim: { of: 'ratio', least } }),
     more: { 'standard error, %': (100 * Math.sqrt(variance / periods.length)) / off },
   };
 }

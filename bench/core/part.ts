@@ -23,15 +23,6 @@ const counts: Record<CoreCase, number> = {
   heartbeat: 60_000,
 };
 
-/** The aimed speed relative to noraft, whose commands are empty. */
-const aims: Record<CoreCase, { readonly [P in Payload]?: number }> = {
-  single: { void: 1, '128 bytes': 0.8 },
-  merged: { void: 5, '128 bytes': 1 },
-  apart: { void: 2.5, '128 bytes': 2 },
-  terms: { void: 50 },
-  heartbeat: { void: 0.9 },
-};
-
 const payloads: readonly Payload[] = ['void', '128 bytes'];
 
 export const corePart: Part = {
@@ -80,13 +71,7 @@ async function rowsOf(
   const baseline = times[payloads.length];
   return payloads.flatMap((payload, at) => {
     if (name === 'heartbeat' && payload !== 'void') return [];
-    const least = aims[name][payload];
-    const heading = {
-      part: 'core',
-      case: `${title}, ${payload}`,
-      unit: 'ns' as const,
-      ...(least !== undefined && { aim: { of: 'ratio' as const, least } }),
-    };
+    const heading = { part: 'core', case: `${title}, ${payload}`, unit: 'ns' } as const;
     const values = times[at] ?? [];
     return [rowOf(heading, values, baseline && { name: 'noraft', values: baseline })];
   });

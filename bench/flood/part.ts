@@ -79,13 +79,7 @@ async function measure(folder: string, { effort, progress }: Context): Promise<R
       'before the flood, ms': idleMachine,
       elections: (await findLeader(nodes)).term - attacked.term,
     };
-    const heading = {
-      part: 'flood',
-      case: 'a put, p99',
-      unit: 'ms',
-      aim: { of: 'ratio', least: 0.5 },
-      more,
-    } as const;
+    const heading = { part: 'flood', case: 'a put, p99', unit: 'ms', more } as const;
     return [rowOf(heading, flooded, { name: 'not attacked', values: usual })];
   } finally {
     for (const each of processes) each.kill();

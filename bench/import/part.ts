@@ -49,15 +49,14 @@ export const importPart: Part = {
     const commands = { name: 'bulk commands', values: bulk };
     const small = { name: `${count} rows`, values: imports[0] ?? [] };
     return [
-      ...names.map((name, at) => rowOf(heading(name, count, 0.5), imports[at] ?? [], commands)),
-      rowOf(heading('CSV', 10 * count, 10 / 12), large, small),
+      ...names.map((name, at) => rowOf(heading(name, count), imports[at] ?? [], commands)),
+      rowOf(heading('CSV', 10 * count), large, small),
     ];
   },
 };
 
-function heading(format: Format, count: number, least: number): Heading {
-  const aim = { of: 'ratio', least } as const;
-  return { part: 'import', case: `${count} rows of ${format}`, unit: 'perSecond', aim };
+function heading(format: Format, count: number): Heading {
+  return { part: 'import', case: `${count} rows of ${format}`, unit: 'perSecond' };
 }
 
 /** Rows per second in a new cluster, after a warm-up. Without a format, it sends commands. */

@@ -10,7 +10,7 @@ import { inFolder } from '../cluster/part.js';
 import type { Context, Part } from '../part.js';
 import { hashicorpSetups } from '../peers/hashicorp.js';
 import { alternate } from '../rounds.js';
-import type { Aim, Baseline, Row } from '../row.js';
+import type { Baseline, Row } from '../row.js';
 import { rowOf } from '../row.js';
 import { median } from '../statistics.js';
 import type { Round, Setup } from './cluster.js';
@@ -18,13 +18,13 @@ import { Cluster } from './cluster.js';
 import type { Kind } from './worker.js';
 
 /**
- * The commands in flight, the aimed rate relative to the best setup of hashicorp/raft, and the
+ * The commands in flight and the
  * unmeasured rounds. The rate of a new Node process rises for ten rounds, while V8 compiles it.
  */
 const cases = [
-  { inFlight: 1, least: 0.8, warmUp: 10 },
-  { inFlight: 16, least: 2, warmUp: 2 },
-  { inFlight: 256, least: 2.5, warmUp: 2 },
+  { inFlight: 1, warmUp: 10 },
+  { inFlight: 16, warmUp: 2 },
+  { inFlight: 256, warmUp: 2 },
 ];
 
 const roundMs = 2000;
@@ -72,7 +72,7 @@ interface Result extends Setup, Baseline {
 /** Compares our setups with the best one of hashicorp/raft, and the first also with its others. */
 async function measure(
   clusters: readonly Cluster[],
-  { inFlight, least, warmUp }: (typeof cases)[number],
+  { inFlight, warmUp }: (typeof cases)[number],
   { effort: { rounds, share }, progress }: Context,
 ): Promise<Row[]> {
   const title = `${inFlight} in flight`;
@@ -94,13 +94,13 @@ async function measure(
   const [best, ...slower] = results
     .filter(({ isRival }) => isRival)
     .sort((a, b) => median(b.values) - median(a.values));
-  const row = (own: Result, rival?: Result, aim?: Aim): Row => {
+  const row = (own: Result, rival?: Result): Row => {
     const more = { p99Ms: own.p99Ms, ...(rival && { baselineP99Ms: rival.p99Ms }) };
     const heading = { part: 'libraries', case: `${title}, ${own.name}`, more };
-    return rowOf({ ...heading, unit: 'perSecond', ...(aim && { aim }) }, own.values, rival);
+    return rowOf({ ...heading, unit: 'perSecond' }, own.values, rival);
   };
   return results.flatMap((each, at) => {
     if (at > 0) return each.isRival ? [] : [row(each, best)];
-    return [row(each, best, { of: 'ratio', least }), ...slower.map((rival) => row(each, rival))];
+    return [row(each, best), ...slower.map((rival) => row(each, rival))];
   });
 }

@@ -18,10 +18,10 @@ const recordOverheadBytes = 300;
 const headings: readonly Omit<Heading, 'part'>[] = [
   { case: 'fill', unit: 'ms' },
   { case: 'peak RssAnon of the fill', unit: 'MB' },
-  { case: 'start after SIGKILL', unit: 'ms', aim: { of: 'ratio', least: 10 } },
-  { case: 'peak RssAnon after SIGKILL', unit: 'MB', aim: { of: 'ratio', least: 2 } },
-  { case: 'start after SIGTERM', unit: 'ms', aim: { of: 'ratio', least: 10 } },
-  { case: 'peak RssAnon after SIGTERM', unit: 'MB', aim: { of: 'ratio', least: 2 } },
+  { case: 'start after SIGKILL', unit: 'ms' },
+  { case: 'peak RssAnon after SIGKILL', unit: 'MB' },
+  { case: 'start after SIGTERM', unit: 'ms' },
+  { case: 'peak RssAnon after SIGTERM', unit: 'MB' },
 ];
 
 export const restartPart: Part = {

@@ -34,12 +34,11 @@ export const operatorPart: Part = {
       const perEvent = above(operator, eventsPerProposal);
       const heading = { part: 'operator', unit: 'ns' as const };
       const baseline = { name: 'direct', values: direct };
-      const most = (limit: number) => ({ of: 'value' as const, most: limit });
       return [
         rowOf({ ...heading, case: 'a proposal by direct calls' }, direct),
         rowOf({ ...heading, case: 'through raft(config)' }, operator, baseline),
-        rowOf({ ...heading, case: 'additional cost of an event', aim: most(100) }, perEvent),
-        rowOf({ ...heading, case: 'through loop(…)', aim: most(450) }, loop, baseline),
+        rowOf({ ...heading, case: 'additional cost of an event' }, perEvent),
+        rowOf({ ...heading, case: 'through loop(…)' }, loop, baseline),
         rowOf({ ...heading, case: 'additional cost of a proposal' }, above(loop, 1)),
       ];
     } finally {

@@ -74,7 +74,6 @@ async function measure(
       case: 'bytes that an idle page receives in an hour',
       value: perHour(recording.receivedBytes),
       unit: 'MB',
-      aim: { of: 'value', most: 3.75 },
       more: {
         'sent MB': perHour(recording.sentBytes),
         'texts/s in the room': (1000 * recording.texts.length) / recording.ms,

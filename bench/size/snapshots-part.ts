@@ -42,11 +42,7 @@ export const snapshotsPart: Part = {
           progress(`round ${round} of ${effort.rounds}`),
         );
         const baseline = { name: names[0] ?? '', values };
-        const heading = {
-          part: 'snapshots',
-          unit: 'ms',
-          aim: { of: 'ratio', least: 1 / 1.5 },
-        } as const;
+        const heading = { part: 'snapshots', unit: 'ms' } as const;
         return others.map((each, at) => {
           const more = {
             snapshots: counts[at + 1] ?? 0,

@@ -5,7 +5,7 @@ import { inFolder } from '../cluster/part.js';
 import { leaderOf, startNodes } from '../cluster/rxraft.js';
 import type { Context, Part } from '../part.js';
 import { alternate } from '../rounds.js';
-import type { Aim, Row } from '../row.js';
+import type { Row } from '../row.js';
 import { rowOf } from '../row.js';
 import { median, medianRatio } from '../statistics.js';
 
@@ -36,12 +36,8 @@ async function measure(addresses: string, { effort, progress }: Context): Promis
     execFileSync(process.execPath, args, { cwd: root, env, encoding: 'utf8' });
   run(program, 'put', 'color', 'blue');
   const megabytes: number[] = [];
-  const cases: readonly { name: string; aim?: Aim; work: () => unknown }[] = [
-    {
-      name: 'rxraft --version',
-      aim: { of: 'ratio', least: 1 / 4 },
-      work: () => run(program, '--version'),
-    },
+  const cases: readonly { name: string; work: () => unknown }[] = [
+    { name: 'rxraft --version', work: () => run(program, '--version') },
     { name: 'rxraft get', work: () => run(program, 'get', 'color') },
     { name: 'rxraft status', work: () => run(program, 'status') },
     {
@@ -55,15 +51,14 @@ async function measure(addresses: string, { effort, progress }: Context): Promis
     { rounds, warmUp: 1 },
     (round) => progress(`round ${round} of ${rounds}`),
   );
-  const rows = cases.map(({ name, aim }, at) => {
+  const rows = cases.map(({ name }, at) => {
     const values = times[at] ?? [];
     const more = { 'times as long as node -e 0': medianRatio(values, bare) };
-    const heading = { part: 'launch', case: name, unit: 'ms', more, ...(aim && { aim }) } as const;
+    const heading = { part: 'launch', case: name, unit: 'ms', more } as const;
     return rowOf(heading, values, { name: 'node -e 0', values: bare });
   });
-  const aim = { of: 'value', most: 100 } as const;
   const memory = 'resident memory after that import';
-  return [...rows, { part: 'launch', case: memory, unit: 'MB', value: median(megabytes), aim }];
+  return [...rows, { part: 'launch', case: memory, unit: 'MB', value: median(megabytes) }];
 }
 
 function msOf(work: () => unknown): number {

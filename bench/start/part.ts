@@ -111,9 +111,8 @@ export async function rollingRestart(parent: string, { effort, progress }: Conte
       times.push(longestMs);
     }
     const more = { 'longest of all rounds, ms': Math.max(...times), 'failed writes': failed };
-    const aim = { of: 'value', most: 50 } as const;
     return rowOf(
-      { part: 'start', case: 'longest write of a rolling restart', unit: 'ms', aim, more },
+      { part: 'start', case: 'longest write of a rolling restart', unit: 'ms', more },
       times,
     );
   } finally {

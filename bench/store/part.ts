@@ -11,12 +11,11 @@ import type { Row } from '../row.js';
 import { rowOf } from '../row.js';
 import { massExpiry } from './expiry.js';
 
-/** `etcd`: the lowest ratio to it. Without one, etcd is not asked. */
-const cases: readonly { name: string; work: Work; etcd?: number }[] = [
+const cases: readonly { name: string; work: Work; withEtcd?: boolean }[] = [
   { name: 'put', work: 'put' },
   { name: 'get', work: 'get' },
-  { name: 'transaction on two keys', work: 'transaction', etcd: 2.5 },
-  { name: 'list of 100 keys', work: 'list', etcd: 1 },
+  { name: 'transaction on two keys', work: 'transaction', withEtcd: true },
+  { name: 'list of 100 keys', work: 'list', withEtcd: true },
   { name: 'count of 100 keys', work: 'count' },
   { name: 'start of a watch of 100 keys', work: 'watch' },
   { name: 'new key, deleted by range', work: 'deleteRange' },
@@ -58,11 +57,10 @@ async function measure(folder: string, context: Context): Promise<Row[]> {
     const peer = await etcdCluster(folder, context);
     const peers = peer === null ? [] : [await filled(peer, keys)];
     const rows = [memoryRow('peak memory, filled', own, peer)];
-    for (const { name, work, etcd } of cases) {
-      const aims = { tenth: { perSecond: 0.5 }, etcd: { perSecond: etcd ?? 0 } };
-      const each = { name, load: { work, clients: 64 }, aims };
-      const contenders = [own, ...(etcd === undefined ? [] : peers), tenth];
-      rows.push(...rowsOf('store', each, await rounds(context, contenders, each)));
+    for (const { name, work, withEtcd } of cases) {
+      const each = { name, load: { work, clients: 64 } };
+      const contenders = [own, ...(withEtcd ? peers : []), tenth];
+      rows.push(...rowsOf('store', name, await rounds(context, contenders, each)));
     }
     return [...rows, memoryRow('peak memory, at the end', own, peer)];
   } finally {
@@ -72,7 +70,7 @@ async function measure(folder: string, context: Context): Promise<Row[]> {
 
 function memoryRow(name: string, own: ClusterContender, peer: ClusterContender | null): Row {
   return rowOf(
-    { part: 'store', case: name, unit: 'MB', aim: { of: 'ratio', least: 1 } },
+    { part: 'store', case: name, unit: 'MB' },
     [peakOf(own)],
     peer === null ? undefined : { name: peer.name, values: [peakOf(peer)] },
   );

@@ -20,8 +20,6 @@ const loads = [
   { title: '4 callers of 100 writes', callers: 4, writes: 100 },
 ];
 const storedRecords = 100_000;
-/** Equally fast, but for the noise between two clusters. */
-const asFast = 0.95;
 
 /** The rates of each round. */
 interface PassRates {
@@ -40,9 +38,8 @@ export const triggersPart: Part = {
   ],
 };
 
-function heading(title: string, least?: number): Heading {
-  const plain = { part: 'triggers', case: title, unit: 'perSecond' } as const;
-  return least === undefined ? plain : { ...plain, aim: { of: 'ratio', least } };
+function heading(title: string): Heading {
+  return { part: 'triggers', case: title, unit: 'perSecond' };
 }
 
 async function writeRows(folder: string, { effort, progress }: Context): Promise<Row[]> {
@@ -78,7 +75,7 @@ async function writeRows(folder: string, { effort, progress }: Context): Promise
         load,
       );
       for (const [at, name] of [...baselines.keys()].entries()) {
-        const title = heading(`another table, ${load.title}`, asFast);
+        const title = heading(`another table, ${load.title}`);
         rows.push(rowOf(title, own, { name, values: others[at] ?? [] }));
       }
     }
@@ -90,9 +87,7 @@ async function writeRows(folder: string, { effort, progress }: Context): Promise
         ],
         load,
       );
-      rows.push(
-        rowOf(heading(`a trigger, ${load.title}`, 1 / 1.2), own, { name: 'by hand', values }),
-      );
+      rows.push(rowOf(heading(`a trigger, ${load.title}`), own, { name: 'by hand', values }));
     }
     await shop.ask('verify');
     return rows;
@@ -131,7 +126,7 @@ async function passRows(filled: string, { effort, progress }: Context): Promise<
     const pass = rowOf(heading(`records of a pass, ${who}`), records);
     if (callers === 0) return [pass];
     const baseline = { name: 'after it', values: after };
-    return [rowOf(heading(`commands during a pass, ${who}`, 0.5), during, baseline), pass];
+    return [rowOf(heading(`commands during a pass, ${who}`), during, baseline), pass];
   });
 }
 

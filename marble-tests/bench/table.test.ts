@@ -11,18 +11,17 @@ const rows: readonly Row[] = [
     value: 1234.5,
     baseline: { name: 'noraft', value: 617 },
     ratio: 0.5,
-    aim: { of: 'ratio', least: 1 },
   },
-  { part: 'core', case: 'a', unit: 'µs', value: 2, aim: { of: 'value', most: 2.5 } },
+  { part: 'core', case: 'a', unit: 'µs', value: 2 },
   { part: 'core', case: 'b', unit: 'perSecond', value: 10, more: { 'p50 ms': 1, 'p99 ms': 12 } },
 ];
 
 describe('a table', () => {
   it('has aligned columns, and details below each row', () => {
     expect(table(rows)).toEqual([
-      'case    measured  baseline       ratio  aim',
-      'single  1,235 ns  noraft 617 ns  0.500  ≥ 1       no',
-      'a        2.00 µs                        ≤ 2.5 µs  yes',
+      'case    measured  baseline       ratio',
+      'single  1,235 ns  noraft 617 ns  0.500',
+      'a        2.00 µs',
       'b        10.0 /s',
       '    p50 ms 1.00 · p99 ms 12.0',
     ]);
