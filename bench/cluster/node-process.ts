@@ -1,4 +1,5 @@
 /** Starts and ends processes, and measures their CPU time. */
+import type { SpawnOptions } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -15,8 +16,12 @@ export interface NodeProcess {
 }
 
 /** Ignores the standard output. `ended` rejects with the standard error if the process fails. */
-export function nodeProcess(command: string, args: readonly string[]): NodeProcess {
-  const child = spawn(command, args, { stdio: ['ignore', 'ignore', 'pipe'] });
+export function nodeProcess(
+  command: string,
+  args: readonly string[],
+  options: Pick<SpawnOptions, 'cwd' | 'uid' | 'gid'> = {},
+): NodeProcess {
+  const child = spawn(command, args, { ...options, stdio: ['ignore', 'ignore', 'pipe'] });
   let errorOutput = '';
   let killed = false;
   child.stderr.on(

@@ -3,7 +3,8 @@
  * `--peers` is given. rxraft is measured through `keyValueClient`, and etcd through its own client
  * in Go. Two nodes sync a put before its answer. CPU is the time of all nodes for one request.
  */
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { removeInSteps } from '../../adapters/storage/disk/folder.js';
 import { etcdCluster } from '../peers/etcd.js';
@@ -110,11 +111,9 @@ export const dispatchPart: Part = {
   },
 };
 
-/** Uses a folder in the project, because the temporary folder may be in memory. */
+/** Removes the folder after its use. `main.ts` puts the temporary folder on the project's disk. */
 export async function inFolder<T>(use: (folder: string) => Promise<T>): Promise<T> {
-  const data = join(process.cwd(), 'data');
-  mkdirSync(data, { recursive: true });
-  const folder = mkdtempSync(join(data, 'bench-'));
+  const folder = mkdtempSync(join(tmpdir(), 'part-'));
   try {
     return await use(folder);
   } finally {

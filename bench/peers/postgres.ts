@@ -2,7 +2,8 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync, chownSync, existsSync, mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
-import { freeAddresses } from '../cluster/node-process.js';
+import type { NodeProcess } from '../cluster/node-process.js';
+import { eventually, freeAddresses, nodeProcess } from '../cluster/node-process.js';
 import type { Context } from '../part.js';
 
 export interface Postgres {
@@ -11,15 +12,19 @@ export interface Postgres {
   stop(): void;
 }
 
-type Run = (program: string, ...args: string[]) => string;
+/** The programs of Postgres, in the folder of its data and as its user. */
+interface Programs {
+  readonly run: (program: string, ...args: string[]) => string;
+  readonly startServer: (...args: string[]) => NodeProcess;
+}
 
 /**
  * Postgres alone, and with two standbys of which one must sync each commit: that is the promise of
  * three nodes. None without `--peers`, or if Postgres is missing. A note then says what to do.
  */
 export async function postgresPeers(folder: string, { peers, note }: Context): Promise<Postgres[]> {
-  const programs = spawnSync('pg_config', ['--bindir'], { encoding: 'utf8' }).stdout?.trim();
-  if (!peers || !programs || !existsSync(join(programs, 'initdb'))) {
+  const bin = spawnSync('pg_config', ['--bindir'], { encoding: 'utf8' }).stdout?.trim();
+  if (!peers || !bin || !existsSync(join(bin, 'initdb'))) {
     note('Postgres is left out: install its server and pg_config, and give --peers.');
     return [];
   }
@@ -30,19 +35,28 @@ export async function postgresPeers(folder: string, { peers, note }: Context): P
     chmodSync(folder, 0o755);
     chownSync(data, user.uid, user.gid);
   }
-  const run: Run = (program, ...args) =>
-    execFileSync(join(programs, program), args, { ...user, cwd: data, encoding: 'utf8' });
-  note(run('postgres', '--version').trim());
-  const alone = await startPostgres('Postgres', run, 0);
+  const options = { ...user, cwd: data };
+  const programs: Programs = {
+    run: (program, ...args) =>
+      execFileSync(join(bin, program), args, { ...options, encoding: 'utf8' }),
+    // `pg_ctl start` would move the server out of the process group that `main.ts` ends.
+    startServer: (...args) => nodeProcess(join(bin, 'postgres'), args, options),
+  };
+  note(programs.run('postgres', '--version').trim());
+  const alone = await startPostgres('Postgres', programs, 0);
   try {
-    return [alone, await startPostgres('Postgres, two standbys', run, 2)];
+    return [alone, await startPostgres('Postgres, two standbys', programs, 2)];
   } catch (error) {
     alone.stop();
     throw error;
   }
 }
 
-async function startPostgres(name: string, run: Run, standbys: number): Promise<Postgres> {
+async function startPostgres(
+  name: string,
+  { run, startServer }: Programs,
+  standbys: number,
+): Promise<Postgres> {
   const [primary = '', ...others] = await freeAddresses(1 + standbys);
   const url = `postgres://postgres@${primary}/postgres`;
   const started: string[] = [];
@@ -50,17 +64,20 @@ async function startPostgres(name: string, run: Run, standbys: number): Promise<
     for (const port of started.splice(0)) run('pg_ctl', '-D', port, '-m', 'immediate', 'stop');
   };
   // The folder of a server is named after its port.
-  const start = (address: string, create: (folder: string) => void): void => {
+  const start = async (address: string, create: (folder: string) => void): Promise<void> => {
     const { hostname, port } = new URL(`tcp://${address}`);
     create(port);
-    const options = `-h ${hostname} -p ${port} -c unix_socket_directories=`;
-    run('pg_ctl', '-D', port, '-l', `${port}.log`, '-o', options, 'start');
+    const place = ['-h', hostname, '-p', port];
+    const server = startServer('-D', port, ...place, '-c', 'unix_socket_directories=');
+    await Promise.race([server.ended, eventually(async () => run('pg_isready', ...place), 60_000)]);
     started.push(port);
   };
   try {
-    start(primary, (folder) => run('initdb', '-A', 'trust', '-U', 'postgres', '-D', folder));
+    await start(primary, (folder) => run('initdb', '-A', 'trust', '-U', 'postgres', '-D', folder));
     for (const each of others) {
-      start(each, (folder) => run('pg_basebackup', '-d', url, '-c', 'fast', '-R', '-D', folder));
+      await start(each, (folder) =>
+        run('pg_basebackup', '-d', url, '-c', 'fast', '-R', '-D', folder),
+      );
     }
     const synchronous = "ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 (*)'";
     if (standbys > 0) run('psql', url, '-c', synchronous, '-c', 'SELECT pg_reload_conf()');
