@@ -1,8 +1,7 @@
 /** What each process of the part `libraries` does with its standard input and output. */
 import { createInterface } from 'node:readline';
 import { quantile } from '../statistics.js';
-
-export const commandBytes = 128;
+import type { Command } from './commands.js';
 
 export const ids = ['a', 'b', 'c'];
 
@@ -16,29 +15,39 @@ export interface NodeOptions {
 /** A node that is ready: on `a`, it takes commands. */
 export interface CountingNode {
   /** Resolves when two nodes have synced the command, and this one has applied it. */
-  readonly dispatch: (command: string) => Promise<unknown>;
-  /** The bytes of all commands that this node has applied. */
-  readonly appliedBytes: () => number;
+  readonly dispatch: (command: Command) => Promise<unknown>;
+  /** The sum of `sizeOf` over all commands that this node has applied. */
+  readonly appliedSize: () => number;
 }
 
 /**
- * Answers the line `applied` with the applied bytes. Answers `IN_FLIGHT MILLISECONDS` with the
- * commands, the milliseconds and the p99 of such a round. `peers/hashicorp/main.go` does the same.
+ * Answers the line `applied` with the applied size. Answers `IN_FLIGHT MILLISECONDS MAX_COMMANDS`
+ * with the commands, the milliseconds and the p99 of a round that ends at the first of those two
+ * limits. `peers/hashicorp/main.go` does the same.
  */
-export async function serveRounds(node: CountingNode): Promise<void> {
+export async function serveRounds(
+  node: CountingNode,
+  create: (serial: number) => Command,
+): Promise<void> {
+  const dispatch = (serial: number): Promise<unknown> => node.dispatch(create(serial));
   for await (const line of createInterface({ input: process.stdin })) {
-    const [inFlight = 0, ms = 0] = line.split(' ').map(Number);
-    const answer = line === 'applied' ? [node.appliedBytes()] : await round(node, inFlight, ms);
+    const answer = line === 'applied' ? [node.appliedSize()] : await round(dispatch, line);
     console.log(answer.map((each) => each.toFixed(3)).join(' '));
   }
 }
 
-async function round(node: CountingNode, inFlight: number, ms: number): Promise<number[]> {
+async function round(
+  dispatch: (serial: number) => Promise<unknown>,
+  line: string,
+): Promise<number[]> {
+  const [inFlight = 0, ms = 0, maxCommands = 0] = line.split(' ').map(Number);
   const times: number[] = [];
+  let serial = 0;
   const begin = performance.now();
   const call = async (): Promise<void> => {
-    for (let sent = begin; sent < begin + ms;) {
-      await node.dispatch('x'.repeat(commandBytes));
+    for (let sent = begin; sent < begin + ms && serial < maxCommands;) {
+      serial += 1;
+      await dispatch(serial);
       const now = performance.now();
       times.push(now - sent);
       sent = now;

@@ -1,7 +1,7 @@
 /**
  * The floor: what Node needs for the syncs and frames of a write, without Raft. Node `a` sends one
  * batch at a time, and answers when it and one other node have synced it. There is no election, no
- * checksum and no decoding, and the log is never read.
+ * checksum and no decoding, and the log is never read. The commands must be texts.
  */
 import { once } from 'node:events';
 import { constants, openSync, write, writeFileSync } from 'node:fs';
@@ -17,16 +17,16 @@ const logBytes = 64 << 20;
 
 export async function floor({ id, folder, addresses }: NodeOptions): Promise<CountingNode> {
   const log = new RingLog(join(folder, 'log'));
-  const appliedBytes = (): number => log.bytes;
+  const appliedSize = (): number => log.bytes;
   if (id === 'a') {
     const followers = await Promise.all(addresses.slice(1, ids.length).map(connect));
-    return { dispatch: leader(log, followers), appliedBytes };
+    return { dispatch: leader(log, followers), appliedSize };
   }
   const port = Number(addresses[ids.indexOf(id)]?.split(':')[1]);
   new WebSocketServer({ port, host: '127.0.0.1' }).on('connection', (socket) => {
     socket.on('message', (bytes: Buffer) => log.append(bytes, (end) => socket.send(`${end}`)));
   });
-  return { dispatch: () => Promise.reject(new Error('only a takes commands')), appliedBytes };
+  return { dispatch: () => Promise.reject(new Error('only a takes commands')), appliedSize };
 }
 
 function connect(address: string): Promise<WebSocket> {
@@ -51,7 +51,7 @@ function leader(log: RingLog, followers: readonly WebSocket[]): CountingNode['di
     await synced;
   };
   return (command) =>
-    batch.push(command) === 1 ? (committed = committed.then(commit)) : committed;
+    batch.push(command as string) === 1 ? (committed = committed.then(commit)) : committed;
 }
 
 class RingLog {

@@ -15,55 +15,100 @@ import { rowOf } from '../row.js';
 import { median } from '../statistics.js';
 import type { Round, Setup } from './cluster.js';
 import { Cluster } from './cluster.js';
-import type { Kind } from './worker.js';
+import type { CommandKind } from './commands.js';
+import type { Wiring } from './worker.js';
 
-/**
- * The commands in flight and the
- * unmeasured rounds. The rate of a new Node process rises for ten rounds, while V8 compiles it.
- */
-const cases = [
-  { inFlight: 1, warmUp: 10 },
-  { inFlight: 16, warmUp: 2 },
-  { inFlight: 256, warmUp: 2 },
+interface Workload {
+  readonly name: string;
+  readonly kind: CommandKind;
+  /** The first one is compared with each setup of hashicorp/raft. */
+  readonly wirings: readonly Wiring[];
+  readonly inFlight: readonly number[];
+  /** The earlier rounds of our setups, whose rate rises while V8 compiles them. */
+  readonly warmUp: number;
+}
+
+const workloads: readonly Workload[] = [
+  { name: 'orders', kind: 'order', wirings: ['direct', 'packed'], inFlight: [256], warmUp: 10 },
+  {
+    name: 'texts of 128 bytes',
+    kind: 'text',
+    wirings: ['direct', 'packed', 'unannounced', 'relayed', 'floor'],
+    inFlight: [1, 16, 256],
+    warmUp: 20,
+  },
+  {
+    name: 'texts of 16 kB',
+    kind: 'largeText',
+    wirings: ['direct', 'packed'],
+    inFlight: [256],
+    warmUp: 10,
+  },
 ];
 
-const roundMs = 2000;
+const wiringNames: Record<Wiring, string> = {
+  direct: 'loop',
+  packed: 'loop with pack',
+  unannounced: 'loop without announceCommits',
+  relayed: 'loop through the relay',
+  floor: 'floor, without Raft',
+};
+
+const roundMs = 1000;
+const maxRounds = 7;
 
 const pathOf = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url));
 
-function ownSetup(name: string, kind: Kind): Setup {
-  return { name, command: [process.execPath, pathOf('worker.js'), kind], isRival: false };
+function ownSetup(wiring: Wiring): Setup {
+  const command = [process.execPath, pathOf('worker.js'), wiring] as const;
+  return { name: wiringNames[wiring], command, isRival: false };
 }
 
 export const librariesPart: Part = {
   name: 'libraries',
   about: 'the operator on three processes with synced logs, beside hashicorp/raft',
   run: (context) =>
-    inFolder(async (folder) => {
-      const setups = [
-        ownSetup('loop', 'direct'),
-        ...hashicorpSetups(folder, context),
-        ownSetup('loop without announceCommits', 'unannounced'),
-        ownSetup('tutorial, through the relay', 'tutorial'),
-        ownSetup('floor, without Raft', 'floor'),
-      ];
-      const [address = '', ...free] = await freeAddresses(1 + 3 * setups.length);
-      const program = pathOf('../../adapters/cli/main.js');
-      const relay = nodeProcess(process.execPath, [program, 'relay', '--listen', address]);
-      const clusters = setups.map(
-        (setup, at) => new Cluster(setup, join(folder, `${at}`), [...free.splice(0, 3), address]),
-      );
-      try {
-        const rows: Row[] = [];
-        for (const each of cases) rows.push(...(await measure(clusters, each, context)));
-        return rows;
-      } finally {
-        await Promise.all(clusters.map((each) => each.stop()));
-        relay.kill();
-        await relay.ended;
+    inFolder(async (programs) => {
+      const rivals = hashicorpSetups(programs, context);
+      const rows: Row[] = [];
+      for (const each of workloads) {
+        rows.push(...(await inFolder((folder) => runWorkload(each, rivals, folder, context))));
       }
+      return rows;
     }),
 };
+
+/** Starts new clusters, so that the logs of only one workload are on the disk at a time. */
+async function runWorkload(
+  { name, kind, wirings, inFlight, warmUp }: Workload,
+  rivals: readonly Setup[],
+  folder: string,
+  context: Context,
+): Promise<Row[]> {
+  const setups = [...wirings.map(ownSetup), ...rivals];
+  const [address = '', ...free] = await freeAddresses(1 + 3 * setups.length);
+  const relayArgs = [pathOf('../../adapters/cli/main.js'), 'relay', '--listen', address];
+  const relay = wirings.includes('relayed') ? nodeProcess(process.execPath, relayArgs) : null;
+  const clusters = setups.map(
+    (setup, at) => new Cluster(setup, kind, join(folder, `${at}`), [...free.splice(0, 3), address]),
+  );
+  try {
+    context.progress(`${name}, warm-up`);
+    const own = clusters.filter(({ setup }) => !setup.isRival);
+    const ms = roundMs * context.effort.share;
+    await alternate(
+      own.map((each) => async () => (await each.load(inFlight[0] ?? 1, ms)).perSecond),
+      { rounds: 0, warmUp },
+    );
+    const rows: Row[] = [];
+    for (const each of inFlight) rows.push(...(await measure(clusters, name, each, context)));
+    return rows;
+  } finally {
+    await Promise.all(clusters.map((each) => each.stop()));
+    relay?.kill();
+    await relay?.ended;
+  }
+}
 
 interface Result extends Setup, Baseline {
   readonly p99Ms: number;
@@ -72,18 +117,20 @@ interface Result extends Setup, Baseline {
 /** Compares our setups with the best one of hashicorp/raft, and the first also with its others. */
 async function measure(
   clusters: readonly Cluster[],
-  { inFlight, warmUp }: (typeof cases)[number],
-  { effort: { rounds, share }, progress }: Context,
+  name: string,
+  inFlight: number,
+  { effort, progress }: Context,
 ): Promise<Row[]> {
-  const title = `${inFlight} in flight`;
+  const title = `${name}, ${inFlight} in flight`;
+  const rounds = Math.min(effort.rounds, maxRounds);
   const measured = clusters.map((): Round[] => []);
   const rates = await alternate(
     clusters.map((each, at) => async () => {
-      const round = await each.load(inFlight, roundMs * share);
+      const round = await each.load(inFlight, roundMs * effort.share);
       measured[at]?.push(round);
       return round.perSecond;
     }),
-    { rounds, warmUp },
+    { rounds, warmUp: 1 },
     (round) => progress(`${title}, round ${round} of ${rounds}`),
   );
   const results = clusters.map(({ setup }, at) => ({

@@ -1,12 +1,15 @@
-/** One node of the part `libraries`. The arguments are `KIND ID FOLDER ADDRESS…`. */
+/** One node of the part `libraries`. The arguments are `WIRING COMMAND_KIND ID FOLDER ADDRESS…`. */
 import { serveRounds } from './callers.js';
+import type { CommandKind } from './commands.js';
+import { createCommand } from './commands.js';
 import { floor } from './floor.js';
-import { direct, tutorial, unannounced } from './wirings.js';
+import { direct, packed, relayed, unannounced } from './wirings.js';
 
-const kinds = { direct, unannounced, tutorial, floor };
+const wirings = { direct, packed, unannounced, relayed, floor };
 
-export type Kind = keyof typeof kinds;
+export type Wiring = keyof typeof wirings;
 
-const [kind, id = '', folder = '', ...addresses] = process.argv.slice(2);
-await serveRounds(await kinds[kind as Kind]({ id, folder, addresses }));
+const [wiring, kind, id = '', folder = '', ...addresses] = process.argv.slice(2);
+const node = await wirings[wiring as Wiring]({ id, folder, addresses });
+await serveRounds(node, createCommand[kind as CommandKind]);
 process.exit();

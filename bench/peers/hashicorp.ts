@@ -22,8 +22,10 @@ export function hashicorpSetups(folder: string, { peers, progress, note }: Conte
     note('hashicorp/raft is left out: Go could not build it. See the error above.');
     return [];
   }
+  // The number is MaxAppendEntries: 64 is its default, and 1024 the most that the library allows.
   return [
-    { name: 'hashicorp/raft, BoltDB', command: [program, 'bolt'], isRival: true },
-    { name: 'hashicorp/raft, raft-wal', command: [program, 'wal'], isRival: true },
+    { name: 'hashicorp/raft, BoltDB, 1024', command: [program, 'bolt', '1024'], isRival: true },
+    { name: 'hashicorp/raft, raft-wal, 64', command: [program, 'wal', '64'], isRival: true },
+    { name: 'hashicorp/raft, raft-wal, 1024', command: [program, 'wal', '1024'], isRival: true },
   ];
 }

@@ -1,5 +1,6 @@
-// One node of hashicorp/raft for the part `libraries`. The arguments are `LOG ID FOLDER ADDRESS…`,
-// where LOG is bolt or wal. It answers the same lines as `serveRounds` in libraries/callers.ts.
+// One node of hashicorp/raft for the part `libraries`. The arguments are
+// `LOG MAX_APPEND_ENTRIES COMMAND_KIND ID FOLDER ADDRESS…`, where LOG is bolt or wal. It answers
+// the same lines as `serveRounds` in libraries/callers.ts.
 //
 // It has each setting that the documentation of these modules names for speed, except those that
 // skip a sync. MaxRPCsInFlight keeps its default, which that documentation recommends.
@@ -13,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,27 +25,29 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-const commandBytes = 128
-
 var ids = []string{"a", "b", "c"}
 
 func main() {
-	kind, id, folder, addresses := os.Args[1], os.Args[2], os.Args[3], os.Args[4:]
-	state := &counter{}
-	node := start(state, openLog(kind, folder), id, folder, addresses)
+	logKind, kind := os.Args[1], commandKinds[os.Args[3]]
+	maxEntries, err := strconv.Atoi(os.Args[2])
+	check(err)
+	id, folder, addresses := os.Args[4], os.Args[5], os.Args[6:]
+	state := &counter{sizeOf: kind.sizeOf}
+	node := start(state, openLog(logKind, folder), maxEntries, id, folder, addresses)
 	if id == ids[0] {
 		bootstrap(node, addresses)
 	}
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
 		if lines.Text() == "applied" {
-			fmt.Println(state.bytes.Load())
+			fmt.Println(state.size.Load())
 			continue
 		}
 		var inFlight, ms int
-		_, err := fmt.Sscan(lines.Text(), &inFlight, &ms)
+		var maxCommands int64
+		_, err := fmt.Sscan(lines.Text(), &inFlight, &ms, &maxCommands)
 		check(err)
-		round(node, inFlight, time.Duration(ms)*time.Millisecond)
+		round(node, kind, inFlight, time.Duration(ms)*time.Millisecond, maxCommands)
 	}
 }
 
@@ -67,14 +71,15 @@ func openLog(kind, folder string) store {
 	return opened
 }
 
-func start(state *counter, logs store, id, folder string, addresses []string) *raft.Raft {
+func start(state *counter, logs store, maxEntries int, id, folder string,
+	addresses []string) *raft.Raft {
 	config := raft.DefaultConfig()
 	config.LocalID = raft.ServerID(id)
 	config.LogLevel = "off"
 	config.NoLegacyTelemetry = true
-	// The commands that wait share a write and a message, up to the most that the library allows.
+	// The commands that wait share a write and a message.
 	config.BatchApplyCh = true
-	config.MaxAppendEntries = 1024
+	config.MaxAppendEntries = maxEntries
 	// The leader sends entries from this cache, and does not read them from its disk.
 	cache, err := raft.NewLogCache(4096, logs)
 	check(err)
@@ -104,14 +109,20 @@ func bootstrap(node *raft.Raft, addresses []string) {
 }
 
 // Prints the commands, the milliseconds and the p99 of the round.
-func round(node *raft.Raft, inFlight int, length time.Duration) {
+func round(node *raft.Raft, kind commandKind, inFlight int, length time.Duration,
+	maxCommands int64) {
 	times := make([][]time.Duration, inFlight)
+	var serials atomic.Int64
 	var callers sync.WaitGroup
 	begin := time.Now()
 	for caller := range inFlight {
 		callers.Go(func() {
 			for sent := begin; sent.Sub(begin) < length; {
-				check(node.Apply(make([]byte, commandBytes), 0).Error())
+				serial := serials.Add(1)
+				if serial > maxCommands {
+					return
+				}
+				check(node.Apply(kind.create(serial), 0).Error())
 				now := time.Now()
 				times[caller] = append(times[caller], now.Sub(sent))
 				sent = now
@@ -126,11 +137,14 @@ func round(node *raft.Raft, inFlight int, length time.Duration) {
 	fmt.Printf("%d %.3f %.3f\n", len(all), elapsed.Seconds()*1000, p99.Seconds()*1000)
 }
 
-// Counts the bytes of all commands. As a BatchingFSM, it gets many entries in one call.
-type counter struct{ bytes atomic.Int64 }
+// Sums the sizes of all commands. As a BatchingFSM, it gets many entries in one call.
+type counter struct {
+	size   atomic.Int64
+	sizeOf func(command []byte) int
+}
 
 func (state *counter) Apply(entry *raft.Log) any {
-	return state.bytes.Add(int64(len(entry.Data)))
+	return state.size.Add(int64(state.sizeOf(entry.Data)))
 }
 
 func (state *counter) ApplyBatch(entries []*raft.Log) []any {
@@ -144,20 +158,20 @@ func (state *counter) ApplyBatch(entries []*raft.Log) []any {
 }
 
 func (state *counter) Snapshot() (raft.FSMSnapshot, error) {
-	return snapshot(state.bytes.Load()), nil
+	return snapshot(state.size.Load()), nil
 }
 
 func (state *counter) Restore(from io.ReadCloser) error {
-	var bytes int64
-	_, err := fmt.Fscan(from, &bytes)
-	state.bytes.Store(bytes)
+	var size int64
+	_, err := fmt.Fscan(from, &size)
+	state.size.Store(size)
 	return err
 }
 
 type snapshot int64
 
-func (bytes snapshot) Persist(sink raft.SnapshotSink) error {
-	if _, err := fmt.Fprint(sink, int64(bytes)); err != nil {
+func (size snapshot) Persist(sink raft.SnapshotSink) error {
+	if _, err := fmt.Fprint(sink, int64(size)); err != nil {
 		return err
 	}
 	return sink.Close()
