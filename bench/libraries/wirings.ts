@@ -24,7 +24,13 @@ import { sizeOf } from './commands.js';
 
 type Counter<Batch> = StateMachine<number, Command, number, Batch>;
 
-const batches = valueCodec<readonly Command[]>();
+/** The methods of `valueCodec` use no `this`, so they can be `pack` and `unpack`. */
+interface BatchCodec {
+  readonly encode: (commands: readonly Command[]) => Uint8Array;
+  readonly decode: (bytes: Uint8Array) => readonly Command[];
+}
+
+const batches: BatchCodec = valueCodec<readonly Command[]>();
 
 const common = { cluster: 'libraries', commands: batches, snapshots: valueCodec<number>() };
 

@@ -23,8 +23,8 @@ interface Programs {
  * three nodes. None without `--peers`, or if Postgres is missing. A note then says what to do.
  */
 export async function postgresPeers(folder: string, { peers, note }: Context): Promise<Postgres[]> {
-  const bin = spawnSync('pg_config', ['--bindir'], { encoding: 'utf8' }).stdout?.trim();
-  if (!peers || !bin || !existsSync(join(bin, 'initdb'))) {
+  const bin = findPostgres();
+  if (!peers || bin === null) {
     note('Postgres is left out: install its server and pg_config, and give --peers.');
     return [];
   }
@@ -50,6 +50,12 @@ export async function postgresPeers(folder: string, { peers, note }: Context): P
     alone.stop();
     throw error;
   }
+}
+
+/** Returns the folder of the server's programs, or null if they are not installed. */
+export function findPostgres(): string | null {
+  const bin = spawnSync('pg_config', ['--bindir'], { encoding: 'utf8' }).stdout?.trim();
+  return bin && existsSync(join(bin, 'initdb')) ? bin : null;
 }
 
 async function startPostgres(

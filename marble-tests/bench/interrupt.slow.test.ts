@@ -1,5 +1,5 @@
 /** Interrupts the real command, in a project of its own. Reads `/proc`, so it needs Linux. */
-import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
   chmodSync,
@@ -17,6 +17,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { findPostgres } from '../../bench/peers/postgres.js';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 const project = mkdtempSync(join(tmpdir(), 'interrupt-'));
@@ -76,11 +77,10 @@ async function untilRunning(command: string): Promise<void> {
   await expect.poll(() => processes().some((each) => each.command.includes(command))).toBe(true);
 }
 
-const postgres = spawnSync('pg_config', ['--bindir'], { encoding: 'utf8' }).stdout?.trim();
 const situations = [
   { during: 'a cluster runs', line: 'cluster', running: 'cli/main.js' },
   { during: 'a build blocks the part', line: 'libraries --peers', running: 'sleep' },
-  ...(existsSync(`${postgres}/initdb`)
+  ...(findPostgres() !== null
     ? [{ during: 'Postgres runs', line: 'orders --peers', running: 'walwriter' }]
     : []),
 ];
