@@ -168,7 +168,7 @@ function firstFault(values: readonly unknown[], depth: number): string | null {
 }
 
 /** The longest header of a MessagePack list, map, string or byte string. */
-const headerBytes = 5;
+export const headerBytes = 5;
 
 /**
  * The size of a value on a wire or a disk, in bytes: exact for bytes and strings, an upper bound
@@ -207,7 +207,7 @@ const nodeBuffer = /* @__PURE__ */ (() => {
 })();
 
 /** The length in UTF-8. */
-function textBytes(text: string): number {
+export function textBytes(text: string): number {
   let bytes = text.length;
   // Node recognizes long ASCII texts several times as fast as the loop.
   if (bytes > 16 && nodeBuffer?.Buffer.byteLength(text) === bytes) return bytes;

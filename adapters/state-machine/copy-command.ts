@@ -1,6 +1,6 @@
 /** Copies a command, and measures and validates it in the same pass. */
 import { isRecord } from '../codec/realms.js';
-import { ownBytes, validateValue } from '../codec/values.js';
+import { headerBytes, ownBytes, textBytes, validateValue } from '../codec/values.js';
 
 /** With the list of a batch, 16 less than `valueCodec` allows: a state can contain commands. */
 export const maxCommandDepth = 47;
@@ -87,7 +87,7 @@ class CopyPass {
     for (const key in copy) {
       if (!Object.prototype.hasOwnProperty.call(copy, key)) continue;
       if (key === '__proto__') this.isPlain = false;
-      this.addLeaf(key);
+      this.addText(key);
       const item = copy[key];
       if (typeof item === 'object' && item !== null) copy[key] = this.copy(item, depth - 1);
       else this.addLeaf(item);
@@ -96,8 +96,16 @@ class CopyPass {
   }
 
   private addLeaf(value: unknown): void {
+    if (typeof value === 'string') return this.addText(value);
     this.bytes += ownBytes(value);
-    this.isPlain &&= validateValue(value, 0) === null;
+    this.isPlain &&= typeof value === 'number' || validateValue(value, 0) === null;
+  }
+
+  private addText(text: string): void {
+    const bytes = textBytes(text);
+    this.bytes += headerBytes + bytes;
+    // ASCII has no surrogates.
+    this.isPlain &&= bytes === text.length || validateValue(text, 0) === null;
   }
 
   private addObject(value: object): void {

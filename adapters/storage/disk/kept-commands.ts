@@ -79,42 +79,72 @@ function sizeOf({ parts, bytes }: Kept): number {
 
 /** An operator between the network and the store may change a command in place. */
 function isUnchanged(command: unknown, { parts }: Kept): boolean {
-  let at = 0;
-  const isSame = everyPart(command, (part) => at < parts.length && Object.is(part, parts[at++]));
-  return isSame && at === parts.length;
+  if (!Object.is(command, parts[0])) return false;
+  for (let at = 1; at < parts.length; at += 1) {
+    const object = parts[at++] as object;
+    if (Object.getPrototypeOf(object) !== parts[at++]) return false;
+    if (Array.isArray(object)) {
+      if (object.length !== parts[at++]) return false;
+      for (let item = 0; item < object.length; item += 1) {
+        if (!Object.is(object[item], parts[at++])) return false;
+      }
+    } else if (parts[at] === whole) {
+      if (!Object.is(contentOf(object), parts[at + 1])) return false;
+      at += 2;
+    } else {
+      for (const key in object) {
+        if (key !== parts[at++] || !Object.is(object[key as never], parts[at++])) return false;
+      }
+    }
+    if (parts[at] !== end) return false;
+  }
+  return true;
 }
 
-/** Null if `everyPart` fails, or if there are far more parts than bytes, as in a shared graph. */
-function partsOf(command: unknown, bytes: Uint8Array): unknown[] | null {
-  const parts: unknown[] = [];
-  const maxParts = 8 * bytes.length + 1;
-  return everyPart(command, (part) => parts.push(part) <= maxParts) ? parts : null;
-}
+const [whole, end] = [Symbol('whole'), Symbol('end')];
 
 /**
- * Tests a value, and all objects, keys and values within it. False also if it has an instance
- * of a class, which may hide its parts, or is deeper than `depth`, as a circular value is.
+ * The command, and then for each object in it: the object, its prototype, its content, and `end`.
+ * Null if it has an instance of a class, which may hide its parts, or far more parts than bytes, as
+ * a circular command does.
  */
-function everyPart(value: unknown, test: (part: unknown) => boolean, depth = 256): boolean {
-  if (!test(value)) return false;
-  if (typeof value !== 'object' || value === null) return true;
-  if (depth === 0) return false;
-  const type: unknown = Object.getPrototypeOf(value);
-  if (type === Array.prototype) {
-    for (const item of value as unknown[]) if (!everyPart(item, test, depth - 1)) return false;
-    return test(end);
-  }
-  if (type === Object.prototype || isRecord(value)) {
-    for (const key in value) {
-      if (!test(key) || !everyPart(value[key as never], test, depth - 1)) return false;
+function partsOf(command: unknown, bytes: Uint8Array): unknown[] | null {
+  const parts = [command];
+  const objects: object[] = isObject(command) ? [command] : [];
+  for (let object = objects.pop(); object !== undefined; object = objects.pop()) {
+    if (parts.length > 16 * bytes.length) return null;
+    const type: unknown = Object.getPrototypeOf(object);
+    parts.push(object, type);
+    if (type === Array.prototype && Array.isArray(object)) {
+      parts.push(object.length);
+      for (let at = 0; at < object.length; at += 1) {
+        const item: unknown = object[at];
+        parts.push(item);
+        if (isObject(item)) objects.push(item);
+      }
+    } else if (type === Object.prototype || isRecord(object)) {
+      for (const key in object) {
+        const item: unknown = object[key as never];
+        parts.push(key, item);
+        if (isObject(item)) objects.push(item);
+      }
+    } else if ([Date.prototype, Uint8Array.prototype, Buffer.prototype].includes(type)) {
+      parts.push(whole, contentOf(object));
+    } else {
+      return null;
     }
-    return test(end);
+    parts.push(end);
   }
-  if (type === Date.prototype) return test((value as Date).getTime());
-  if (type !== Uint8Array.prototype && type !== Buffer.prototype) return false;
-  const { buffer, byteOffset, length } = value as Uint8Array;
-  return test(Buffer.from(buffer, byteOffset, length).toString('latin1'));
+  return parts;
 }
 
-/** The part that ends a list or a record. */
-const end = Symbol('end');
+function isObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null;
+}
+
+/** Of a Date or a byte array. */
+function contentOf(object: object): number | string {
+  if (object instanceof Date) return object.getTime();
+  const { buffer, byteOffset, length } = object as Uint8Array;
+  return Buffer.from(buffer, byteOffset, length).toString('latin1');
+}
