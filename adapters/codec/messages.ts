@@ -15,7 +15,8 @@ import type { Message } from '../../lib/message.js';
 import type { LogIndex, NodeId, Term } from '../../lib/position.js';
 import { entriesOfFields, fieldsOf, fieldsOfEntries, naturalOf, positionOf } from './entries.js';
 import { DecodeError, pack, packTemporary, unpackList } from './message-pack.js';
-import { copyCommands, encodedCommands, recentBytes } from './recent-bytes.js';
+import type { Keep } from './recent-bytes.js';
+import { encodedCommands, keptCommands, recentBytes } from './recent-bytes.js';
 import type { Codec } from './values.js';
 
 const kindOf = {
@@ -67,14 +68,18 @@ export function messageCodec<C>(
       bytes.set(entries, 2 + header.length);
       return bytes;
     },
-    decode(bytes) {
-      const end = 2 + (((bytes[0] ?? 0) << 8) | (bytes[1] ?? 0));
-      if (end === 2 || end > 2 + maxHeaderBytes || bytes.length < end) {
-        throw new DecodeError('a message without a valid header');
-      }
-      return messageOf(unpackList(bytes.subarray(2, end)), bytes.subarray(end), commands);
-    },
+    // The caller may read the next frame into the same buffer.
+    decode: (bytes) => decodeMessage(bytes, commands, (part) => new Uint8Array(part)),
   };
+}
+
+/** Throws as `decode` of `messageCodec` does. */
+export function decodeMessage<C>(bytes: Uint8Array, commands: Codec<C>, keep: Keep): Message<C> {
+  const end = 2 + (((bytes[0] ?? 0) << 8) | (bytes[1] ?? 0));
+  if (end === 2 || end > 2 + maxHeaderBytes || bytes.length < end) {
+    throw new DecodeError('a message without a valid header');
+  }
+  return messageOf(unpackList(bytes.subarray(2, end)), bytes.subarray(end), commands, keep);
 }
 
 function packToSend<C>(entries: LogEntries<C>, commands: Codec<C>): Uint8Array {
@@ -83,10 +88,10 @@ function packToSend<C>(entries: LogEntries<C>, commands: Codec<C>): Uint8Array {
   return packTemporary(fields);
 }
 
-function unpackReceived<C>(bytes: Uint8Array, commands: Codec<C>): LogEntries<C> {
+function unpackReceived<C>(bytes: Uint8Array, commands: Codec<C>, keep: Keep): LogEntries<C> {
   const fields = unpackList(bytes);
   const recent = recentBytes.get(commands);
-  const copies = recent ? copyCommands(fields) : [];
+  const copies = recent ? keptCommands(fields, keep) : [];
   const entries = entriesOfFields(fields, commands);
   recent?.add(entries, copies);
   return entries;
@@ -126,6 +131,7 @@ function messageOf<C>(
   fields: readonly unknown[],
   rest: Uint8Array,
   commands: Codec<C>,
+  keep: Keep,
 ): Message<C> {
   const [kind, sender, senderTerm, ...own] = fields;
   const from = nodeIdOf(sender);
@@ -155,7 +161,7 @@ function messageOf<C>(
     }
     case kindOf.appendEntriesCall: {
       const [round, commitIndex] = fieldsOf(own, 2).map(naturalOf) as [number, number];
-      const entries = unpackReceived(rest, commands);
+      const entries = unpackReceived(rest, commands, keep);
       return { type: 'appendEntriesCall', from, term, round, commitIndex, entries };
     }
     case kindOf.appendEntriesReply: {

@@ -21,7 +21,9 @@ export function encodedCommands(fields: readonly unknown[]): readonly unknown[] 
   return Array.isArray(column) ? column : [];
 }
 
-/** For received fields: a socket may use its buffer again. */
-export function copyCommands(fields: readonly unknown[]): readonly unknown[] {
-  return encodedCommands(fields).map((slot) => slot instanceof Uint8Array && new Uint8Array(slot));
+/** Turns a part of a frame into bytes that `RecentBytes` can keep. */
+export type Keep = (part: Uint8Array) => Uint8Array;
+
+export function keptCommands(fields: readonly unknown[], keep: Keep): readonly unknown[] {
+  return encodedCommands(fields).map((slot) => slot instanceof Uint8Array && keep(slot));
 }

@@ -60,6 +60,9 @@ export const textCodec: Codec<string> = /* @__PURE__ */ trusted({
 
 const valueCodecs = new WeakSet();
 
+/** For each `encode` of a `valueCodec`, the same without its copy. */
+const temporaryEncoders = new WeakMap<object, (value: never) => Uint8Array>();
+
 export interface ValueCodecOptions {
   /** The deepest nesting of arrays and objects. Default 64. */
   readonly depth?: number;
@@ -79,16 +82,19 @@ export interface ValueCodecOptions {
 export function valueCodec<T>(options: ValueCodecOptions = {}): Codec<T> {
   const { depth = 64, bytes: limit = 64 << 20 } = options;
   const tooLarge = `the value is larger than ${limit} bytes`;
+  const encodeTemporary = (given: T): Uint8Array => {
+    const isValid = validateValue(given, depth) === null;
+    const value = isValid ? given : inThisRealm(given, depth);
+    const fault = isValid ? null : validateValue(value, depth);
+    if (fault !== null) throw refusal(fault);
+    const packed = packTemporary(value);
+    if (packed.length > limit) throw new TypeError(tooLarge);
+    return packed;
+  };
+  const encode = (value: T): Uint8Array => new Uint8Array(encodeTemporary(value));
+  temporaryEncoders.set(encode, encodeTemporary);
   const codec: Codec<T> = {
-    encode(given) {
-      const isValid = validateValue(given, depth) === null;
-      const value = isValid ? given : inThisRealm(given, depth);
-      const fault = isValid ? null : validateValue(value, depth);
-      if (fault !== null) throw refusal(fault);
-      const packed = new Uint8Array(packTemporary(value));
-      if (packed.length > limit) throw new TypeError(tooLarge);
-      return packed;
-    },
+    encode,
     decode(bytes) {
       if (bytes.length > limit) throw new DecodeError(tooLarge);
       return detachTexts(unpack(bytes, { depth }), bytes.length) as T;
@@ -97,6 +103,12 @@ export function valueCodec<T>(options: ValueCodecOptions = {}): Codec<T> {
   };
   valueCodecs.add(trusted(codec));
   return Object.defineProperty(codec, '$options', { value: { ...options } });
+}
+
+/** Encodes with any codec. The bytes are valid only until the next call of an encoder. */
+export function encodeForCopy<T>(codec: Codec<T>, value: T): Uint8Array {
+  const encode = temporaryEncoders.get((codec as Record<'encode', object>).encode);
+  return encode ? encode(value as never) : codec.encode(value);
 }
 
 /** The options with which `valueCodec` has made this codec. Undefined for any other codec. */

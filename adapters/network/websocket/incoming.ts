@@ -13,7 +13,7 @@ import {
   timeout,
   timer,
 } from 'rxjs';
-import type { WebSocket } from 'ws';
+import { WebSocket } from 'ws';
 import type { NetworkInput } from '../../../lib/input.js';
 import type { Message } from '../../../lib/message.js';
 import type { NodeId } from '../../../lib/position.js';
@@ -27,8 +27,9 @@ import { pulse } from './connection.js';
 import type { Group } from './group.js';
 import type { Hello } from './handshake.js';
 import { announcedAddress, encodeWelcome, validateHello } from './handshake.js';
-import type { PeerSocket, Settings } from './options.js';
+import type { OpenedSocket, PeerSocket, Settings } from './options.js';
 import { SnapshotConnection, SnapshotReceiver } from './snapshot.js';
+import { socketCodec } from './socket-codec.js';
 
 /** Its bytes, and whether it is binary. */
 type Frame = readonly [Uint8Array, boolean];
@@ -111,7 +112,7 @@ function inputsOf<C, S>(
       report({ type: 'dropped', from, reason, cause });
     const onFrame =
       use === 'messages'
-        ? messageReader(from, drop, settings, subscriber)
+        ? messageReader(from, drop, socket, settings, subscriber)
         : snapshotReader(from, drop, socket, new SnapshotConnection(receiver), subscriber);
     subscriber.add(() => {
       if (newest.get(key) === subscriber) newest.delete(key);
@@ -139,10 +140,12 @@ type OnFrame = (frame: Frame) => void;
 function messageReader<C, S>(
   from: NodeId,
   drop: Drop,
+  socket: OpenedSocket,
   settings: Settings<C, S>,
   subscriber: Subscriber<NetworkInput<C, S>>,
 ): OnFrame {
-  const codec = messageCodec(settings.commands);
+  // A socket of another library may read the next frame into the same buffer.
+  const codec = (socket instanceof WebSocket ? socketCodec : messageCodec)(settings.commands);
   return ([frame, isBinary]) => {
     if (!isBinary) return drop('malformed', 'a text frame instead of a message');
     if (frame.length > settings.maxFrameBytes) return drop('tooLarge', `${frame.length} bytes`);

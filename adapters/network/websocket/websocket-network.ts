@@ -12,7 +12,6 @@ import type { NetworkInput } from '../../../lib/input.js';
 import type { NodeId } from '../../../lib/position.js';
 import type { Transport } from '../network.js';
 import { warnOfExtensions } from '../../codec/extensions.js';
-import { messageCodec } from '../../codec/messages.js';
 import type { SnapshotStore } from '../../codec/snapshot-store.js';
 import { encodedSnapshots } from '../../codec/snapshot-store.js';
 import type { Codec } from '../../codec/values.js';
@@ -27,6 +26,7 @@ import type { PeerLink } from './outgoing.js';
 import { peerLink } from './outgoing.js';
 import { peerSockets } from './peer-route.js';
 import { SnapshotReceiver, transferSnapshot } from './snapshot.js';
+import { socketCodec } from './socket-codec.js';
 
 export { EntryTooLarge } from '../../codec/messages.js';
 export type { HandshakeFault, NetworkEvent, UnsentReason } from '../network.js';
@@ -78,8 +78,7 @@ function networkOnSockets<C, S>(
   { onEvent, onUnsendable }: Reports,
 ): OperatorFunction<NetworkAction<C, S>, NetworkInput<C, S>> {
   const { commands, maxFrameBytes } = defaulted;
-  // Short messages share Node's pool: a new ArrayBuffer for each takes longer than encoding it.
-  const codec = messageCodec(commands, (length) => Buffer.allocUnsafe(length));
+  const codec = socketCodec(commands);
   return networkOperator({ codec, maxFrameBytes, onEvent }, (report) => {
     const settings: Settings<C, S> = { ...defaulted, report };
     const receiver = new SnapshotReceiver(settings.snapshots, settings.maxSnapshotBytes);
