@@ -30,8 +30,13 @@ async function openGroup(cluster) {
   const store = await diskStore({ folder: `${folder}/${cluster}`, cluster, node: id, commands });
   const { recovered, snapshots, storage } = store;
   const network = websocketNetwork({ cluster, id, peers, sockets, commands, snapshots });
-  const machine = stateMachine({ reducer, initialState: new Map(), ...saveAndLoad(snapshots) });
-  const core = raft({ id, initialVoters: Object.keys(nodes), ...recovered }, turnScheduler);
+  const machine = stateMachine({
+    reducer,
+    initialState: new Map(),
+    scheduler: turnScheduler,
+    ...saveAndLoad(snapshots),
+  });
+  const core = raft({ id, initialVoters: Object.keys(nodes), ...recovered });
   const action$ = loop(core, { clock: clock(), storage, network, stateMachine: machine.adapter });
   return { cluster, dispatch: machine.dispatch, action$ };
 }

@@ -22,8 +22,9 @@ const packedWarning =
   'states. Let pack return new Uint8Array(buffer)';
 
 /**
- * `pack` and `unpack` are often those of a codec, which may reuse its buffer or decode in place. So
- * the log has a copy of their bytes. Warns once of a Buffer that only the leader may get as one.
+ * Adds the defaults for commands of plain data, and their copies. `pack` and `unpack` are often
+ * those of a codec, which may reuse its buffer or decode in place. So the log has a copy of their
+ * bytes. Warns once of a Buffer that only the leader may get as one.
  */
 export function withGuardedBatches<State, Command, Result, Batch, Data>(
   options: StateMachineOptions<State, Command, Result, Batch, Data>,
@@ -69,21 +70,16 @@ function prepare<Command>(
   command: Command,
   { sizeOf, isDefault, maxBytes }: Copying<Command>,
 ): PreparedCommand<Command> {
-  // A user's `sizeOf` runs before the copy, because it may note its result on the command.
-  const given = isDefault && typeof command === 'object' ? null : sizeOf(command);
-  if (given !== null && (typeof command !== 'object' || given > maxBytes)) {
-    return { command, bytes: given, endsBatch: false, isPlain: false };
+  if (typeof command !== 'object') return { command, bytes: sizeOf(command) };
+  if (isDefault) {
+    const { copy, isComplete, bytes, isPlain } = copyCommand(command, maxBytes);
+    return { command: copy, bytes: bytes ?? sizeOf(command), endsBatch: !isComplete, isPlain };
   }
-  const { copy, isComplete, bytes, isPlain } = copyCommand(
-    command,
-    isDefault ? maxBytes : Infinity,
-  );
-  return {
-    command: copy,
-    bytes: given ?? bytes ?? sizeOf(command),
-    endsBatch: !isComplete,
-    isPlain,
-  };
+  // A user's `sizeOf` runs before the copy, because it may note its result on the command.
+  const bytes = sizeOf(command);
+  if (bytes > maxBytes) return { command, bytes };
+  const { copy, isComplete, isPlain } = copyCommand(command);
+  return { command: copy, bytes, endsBatch: !isComplete, isPlain };
 }
 
 function copyBatch<Command>(

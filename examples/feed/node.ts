@@ -42,7 +42,7 @@ export async function createNode(cluster: string, id: string, release: number) {
   );
 
   const initial = founders.includes(id) ? { initialVoters: founders } : {};
-  const core = raft({ id, ...initial, ...store.recovered }, turnScheduler);
+  const core = raft({ id, ...initial, ...store.recovered });
   const action$ = loop(pipe(takeUntil<Input<Uint8Array, State>>(stop$), core), {
     clock: clock({ electionTimeoutMs: 1000 }),
     storage: store.storage,

@@ -92,6 +92,7 @@ describe('a store gets the right bytes', () => {
     ['a field', 1, (command) => (command.n = 2)],
     ['its fields, by adding one', 1, (command) => Object.assign(command, { more: 1 })],
     ['its fields, by deleting one', 1, (command) => Reflect.deleteProperty(command, 'n')],
+    ['its fields, by deleting the last', 1, (command) => Reflect.deleteProperty(command, 'bytes')],
     ['a list', 1, (command) => command.list.pop()],
     ['a date within a list', 1, (command) => command.list[0]?.at.setTime(2)],
     ['bytes', 1, (command) => command.bytes.fill(2)],
