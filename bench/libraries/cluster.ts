@@ -33,7 +33,7 @@ export class Cluster {
 
   constructor(
     readonly setup: Setup,
-    private readonly kind: CommandKind,
+    kind: CommandKind,
     folder: string,
     addresses: readonly string[],
   ) {

@@ -56,7 +56,7 @@ it('throws what valueCodec throws for a fault or a size', () => {
 describe('the disk store', () => {
   it.each(Object.entries(awkward))('gets the right bytes with a codec %s', (_, create) => {
     const [given, large] = [create(), 'x'.repeat(20_000)];
-    const encode = vi.fn((value: unknown) => given.encode(value));
+    const encode = vi.fn((value: unknown) => given.encode(value as never));
     const codec = { encode, decode: (bytes: Uint8Array) => given.decode(bytes) };
     const [kept, frames] = [keepCommands(codec), socketCodec(codec)];
     const commands = [{ large }, { n: 1 }, { large, n: 2 }];
