@@ -82,7 +82,7 @@ export function partsNamed(names: readonly string[]): readonly Part[] {
 }
 
 export function command(): Command {
-  const listed = parts.map(({ name, about }) => `  ${name.padEnd(11)}${about}`).join('\n');
+  const listed = parts.map(({ name, about }) => `  ${name.padEnd(15)}${about}`).join('\n');
   return new Command('bench')
     .description('Measures rxraft and what it is compared with, in alternating rounds.')
     .argument('[parts...]', 'the parts to measure; default: all')

@@ -71,14 +71,13 @@ function prepare<Command>(
   { sizeOf, isDefault, maxBytes }: Copying<Command>,
 ): PreparedCommand<Command> {
   if (typeof command !== 'object') return { command, bytes: sizeOf(command) };
-  if (isDefault) {
-    const { copy, isComplete, bytes, isPlain } = copyCommand(command, maxBytes);
-    return { command: copy, bytes: bytes ?? sizeOf(command), endsBatch: !isComplete, isPlain };
-  }
   // A user's `sizeOf` runs before the copy, because it may note its result on the command.
-  const bytes = sizeOf(command);
+  const first = isDefault ? copyCommand(command, maxBytes) : null;
+  const bytes = first?.bytes ?? sizeOf(command);
   if (bytes > maxBytes) return { command, bytes };
-  const { copy, isComplete, isPlain } = copyCommand(command);
+  // Only `sizeOf` refuses a command, so one that the first pass has given up still needs its copy.
+  const isCopied = first !== null && first.copy !== command;
+  const { copy, isComplete, isPlain } = isCopied ? first : copyCommand(command);
   return { command: copy, bytes, endsBatch: !isComplete, isPlain };
 }
 

@@ -26,7 +26,7 @@ export function copyCommand<T>(command: T, maxBytes = Infinity): CopiedCommand<T
     const copy = pass.copy(command, maxCommandDepth) as T;
     // `sizeOfValue` counts no header for a text or for bytes that are the whole command.
     const isMeasured = pass.isTree && typeof command !== 'string' && !ArrayBuffer.isView(command);
-    const bytes = isMeasured && pass.bytes <= maxBytes ? pass.bytes : null;
+    const bytes = isMeasured ? pass.bytes : null;
     return { copy, isComplete: pass.isComplete, bytes, isPlain: pass.isTree && pass.isPlain };
   } catch {
     // The command is too large or too deep, or a getter has thrown. `sizeOf` or `pack` reports it.
@@ -58,7 +58,7 @@ class CopyPass {
     if (isRecord(value)) return this.knownCopy(value) ?? this.copyRecord(value, depth);
     if (value instanceof Uint8Array) {
       this.isPlain = false;
-      this.addObject(value);
+      this.add(ownBytes(value));
       // A Buffer stays a Buffer, but its own `slice` does not copy.
       return Uint8Array.prototype.slice.call(value);
     }
@@ -97,24 +97,24 @@ class CopyPass {
 
   private addLeaf(value: unknown): void {
     if (typeof value === 'string') return this.addText(value);
-    this.bytes += ownBytes(value);
+    this.add(ownBytes(value));
     this.isPlain &&= typeof value === 'number' || validateValue(value, 0) === null;
   }
 
   private addText(text: string): void {
     const bytes = textBytes(text);
-    this.bytes += headerBytes + bytes;
+    this.add(headerBytes + bytes);
     // ASCII has no surrogates.
     this.isPlain &&= bytes === text.length || validateValue(text, 0) === null;
   }
 
-  private addObject(value: object): void {
-    this.bytes += ownBytes(value);
+  private add(bytes: number): void {
+    this.bytes += bytes;
     if (this.bytes > this.maxBytes) throw new RangeError('the command is too large');
   }
 
   private enter(original: object, copy: object, depth: number): void {
-    this.addObject(original);
+    this.add(ownBytes(original));
     if (depth <= 0) this.isPlain = false;
     if (this.listed.length < 2 * maxListed) this.listed.push(original, copy);
     else (this.later ??= new Map()).set(original, copy);

@@ -131,7 +131,7 @@ async function measure(
       return round.perSecond;
     }),
     { rounds, warmUp: 1 },
-    (round) => progress(`${title}, round ${round} of ${rounds}`),
+    (round) => progress(`${title}, ${round === 0 ? 'warm-up' : `round ${round} of ${rounds}`}`),
   );
   const results = clusters.map(({ setup }, at) => ({
     ...setup,

@@ -53,6 +53,12 @@ describe('copyCommand', () => {
     expect(bytes).toBeNull();
   });
 
+  it('stops at the first text beyond the limit', () => {
+    const command = Array.from({ length: 1000 }, () => 'é'.repeat(100));
+    expect(copyCommand(command, 1000).copy).toBe(command);
+    expect(copyCommand(command, 1 << 20).copy).not.toBe(command);
+  });
+
   it('does not copy bytes beyond the limit', () => {
     const command = { bytes: new Uint8Array(1000) };
     expect(copyCommand(command, 100).copy).toBe(command);
@@ -111,6 +117,25 @@ describe('dispatch', () => {
       propose([command], { limits: { maxCommandBytes } }).errors;
     expect(errorsAt(sizeOfValue(command))).toEqual([]);
     expect(errorsAt(sizeOfValue(command) - 1)).toMatchObject([{ name: 'CommandTooLarge' }]);
+  });
+
+  it.each([90, 95, 96, 100])('copies %i bytes at a limit of 100', (length) => {
+    const command = new Uint8Array(length).fill(1);
+    const { proposed } = propose([command], { limits: { maxCommandBytes: 100 } });
+    command.fill(9);
+    expect(proposed).toEqual([new Uint8Array(length).fill(1)]);
+  });
+
+  it('copies each command that it accepts, at any limit', () => {
+    const command = fc.oneof(fc.uint8Array({ minLength: 1 }), fc.array(plainValue));
+    fc.assert(
+      fc.property(command, fc.nat(6), (given, slack) => {
+        const limits = { maxCommandBytes: sizeOfValue(given) + slack };
+        const [copy] = propose([given], { limits }).proposed;
+        expect(copy).toStrictEqual(given);
+        expect(copy).not.toBe(given);
+      }),
+    );
   });
 
   it('copies what a sizeOf of the program notes on the command', () => {

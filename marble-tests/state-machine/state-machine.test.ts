@@ -797,6 +797,24 @@ describe('snapshots', () => {
     expect(inputs).toStrictEqual([{ type: 'snapshotTaken', index: 3, data: [4, 5, 1] }]);
   });
 
+  it.each([
+    ['keeps it', () => undefined],
+    ['empties it', (command: { text?: string }) => delete command.text],
+  ])('count the bytes of a command as it is in the log, if the reducer %s', (_, change) => {
+    const { adapter } = stateMachine({
+      reducer: (count: number, command: { text?: string }) => {
+        change(command);
+        return { state: count + 1 };
+      },
+      initialState: 0,
+      snapshotEvery: { bytes: 100 },
+    });
+    const entries = entriesOf(origin, [{ type: 'command', command: [{ text: 'x'.repeat(100) }] }]);
+    const seen: unknown[] = [];
+    adapter(from([{ type: 'apply', entries } as const])).subscribe((input) => seen.push(input));
+    expect(seen).toStrictEqual([{ type: 'snapshotTaken', index: 1, data: 1 }]);
+  });
+
   it('wait until the log has a quarter of the bytes of the last snapshot', () => {
     const { say, inputs } = playing({
       snapshotEvery: { entries: 1 },
