@@ -804,7 +804,7 @@ describe('snapshots', () => {
     const { adapter } = stateMachine({
       reducer: (count: number, command: { text?: string }) => {
         change(command);
-        return { state: count + 1 };
+        return { state: count + 1, result: null };
       },
       initialState: 0,
       snapshotEvery: { bytes: 100 },
