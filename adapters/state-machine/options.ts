@@ -90,7 +90,8 @@ export interface StateMachineOptions<
    * throws, the node ends, because other nodes may have applied the entry. Default: the list of
    * commands itself. Then commands must be plain values that `valueCodec` supports, at most 48
    * levels deep including the list. A Buffer in them gets a warning, because most codecs give the
-   * other nodes a Uint8Array instead.
+   * other nodes a Uint8Array instead. `valueCodec` gives them 0 for -0, so the reducer must treat
+   * both alike.
    */
   readonly pack?: (commands: readonly Command[]) => Batch;
   readonly unpack?: (batch: Batch) => readonly Command[];
