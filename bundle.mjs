@@ -5,8 +5,8 @@
  * The bundles are as deep in `dist` as `adapters/cli`, so the command finds its files by the same
  * relative paths. Nothing is minified, so that stack traces keep their names.
  */
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { basename, dirname, resolve } from 'node:path';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { basename, resolve } from 'node:path';
 import { build, normalizePath } from 'vite';
 
 const dist = `${normalizePath(resolve('dist'))}/`;
@@ -20,14 +20,7 @@ const sourceMaps = {
       : null,
 };
 
-/** What the `*` in a target of `exports` can stand for. A target without one is a single file. */
-function matchesOf(target) {
-  if (!target.includes('*')) return [''];
-  const modules = readdirSync(dirname(target)).filter((file) => file.endsWith('.js'));
-  return modules.map((file) => basename(file, '.js'));
-}
-
-async function bundle(outDir, input, { ssr, license = false }) {
+async function bundle(outDir, input, { ssr, platform, license = false }) {
   const output = {
     chunkFileNames: '[name]-[hash].js',
     comments: { jsdoc: false },
@@ -46,7 +39,7 @@ async function bundle(outDir, input, { ssr, license = false }) {
       sourcemap: true,
       license,
       // Otherwise an import path also exports what other files need from it.
-      rolldownOptions: { input, output, preserveEntrySignatures: 'strict' },
+      rolldownOptions: { input, output, preserveEntrySignatures: 'strict', platform },
     },
   });
   // For each import, Node parses the nearest package.json, and that of the package is long.
@@ -57,17 +50,12 @@ async function bundle(outDir, input, { ssr, license = false }) {
 // variable exists once in a process. It contains no other package.
 const { exports } = JSON.parse(readFileSync('package.json', 'utf8'));
 const paths = Object.values(exports)
-  .filter((target) => target.node !== undefined)
-  .flatMap(({ node, default: file }) =>
-    matchesOf(file).map((name) => [
-      basename(node, '.js').replace('*', name),
-      file.replace('*', name),
-    ]),
-  );
+  .filter(({ types }) => types !== undefined)
+  .map(({ types, default: file }) => [basename(file, '.js'), types.replace(/d\.ts$/, 'js')]);
 await bundle(
   'dist/bundles/library',
   { ...Object.fromEntries(paths), program: 'dist/adapters/cli/program.js' },
-  { ssr: { external: true } },
+  { ssr: { external: true }, platform: 'neutral' },
 );
 
 // These commands load no code of a user, so they may have their own copy of each package.
@@ -77,6 +65,7 @@ await bundle(
   {
     // Without the condition `node`, RxJS is ES modules, of which only the used ones stay.
     ssr: { noExternal: true, resolve: { conditions: ['es2015', 'module'] } },
+    platform: 'node',
     license: { fileName: 'LICENSES.md' },
   },
 );

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 
 const manifest = JSON.parse(readFileSync(new URL('package.json', import.meta.url), 'utf8'));
-const targets = Object.values(manifest.exports).map((target) => target.default ?? target);
-const sourceOf = (target) => target.replace('./dist/', '').replace(/\.js$/, '.ts');
+const targets = Object.values(manifest.exports).map((target) => target.types ?? target);
+const sourceOf = (target) => target.replace('./dist/', '').replace(/\.(js|d\.ts)$/, '.ts');
 
 export default {
   // Installed on the system: for docs/picture.mjs, and for tests of certificates.

@@ -128,7 +128,7 @@ const folders: Record<string, TestUserConfig> = {
   releases: {
     globalSetup: 'marble-tests/releases/build-release.ts',
     // Node itself loads both builds, as it does for users.
-    server: { deps: { external: [/\/dist\/(lib|adapters)\//] } },
+    server: { deps: { external: [/\/dist\/(lib|adapters|bundles)\//] } },
   },
 };
 

@@ -9,7 +9,4 @@ export const nodeOnly: readonly string[] = [
   './certificates',
   './trace/file',
   './network/websocket',
-  ...['level-store', 'relay', 'replica', 'trace-file', 'ws-network'].map(
-    (name) => `./adapters/${name}`,
-  ),
 ];

@@ -37,7 +37,7 @@ const exemptions: Record<string, Partial<typeof earlyExemptions>> = {
 afterEach(cleanUp);
 
 it('the types are those of the report', async () => {
-  await expect(typeReport(current.entryPoints), hint).toMatchFileSnapshot('report/types.txt');
+  await expect(typeReport(current.declarations), hint).toMatchFileSnapshot('report/types.txt');
 });
 
 it.each(releases)('no change of a type breaks programs of $number', (release) => {

@@ -3,9 +3,8 @@ import ts from 'typescript';
 import { compile, exportsOf, isOwn, isPublic, resolved } from './compiler.js';
 
 /** The report has no paths, comments or private members, so moving code does not change it. */
-export function typeReport(entryPoints: ReadonlyMap<string, string>): string {
-  const declarationsOf = (file: string): string => file.replace(/js$/, 'd.ts');
-  const program = compile([...entryPoints.values()].map(declarationsOf));
+export function typeReport(declarations: ReadonlyMap<string, string>): string {
+  const program = compile([...declarations.values()]);
   const checker = program.getTypeChecker();
   const reached = new Set<ts.Node>();
 
@@ -26,8 +25,8 @@ export function typeReport(entryPoints: ReadonlyMap<string, string>): string {
     if (isPublic(node)) ts.forEachChild(node, visit);
   }
 
-  const lists = [...entryPoints].map(([path, file]) => {
-    const exports = exportsOf(program, declarationsOf(file));
+  const lists = [...declarations].map(([path, file]) => {
+    const exports = exportsOf(program, file);
     exports.forEach(reach);
     return [`import from '${path}':`, ...[...exports.keys()].sort()].join('\n    ');
   });

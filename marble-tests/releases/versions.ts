@@ -27,6 +27,8 @@ export const commandLine = 'dist/adapters/cli/main.js';
 export class Version {
   /** The built file of each import, such as `rxraft/client`. */
   readonly entryPoints = new Map<string, string>();
+  /** The declarations of each import. */
+  readonly declarations = new Map<string, string>();
   /** The built file of the command line. */
   readonly bin: string;
 
@@ -39,7 +41,10 @@ export class Version {
     };
     this.bin = join(folder, bin.rxraft);
     for (const { path, target } of entryPointsOf(folder)) {
+      // The patterns of 0.7 and 0.8 lead to wrappers for programs of 0.1.
+      if (path.includes('*')) continue;
       this.entryPoints.set(`rxraft${path.slice(1)}`, join(folder, target.default));
+      this.declarations.set(`rxraft${path.slice(1)}`, join(folder, target.types));
     }
   }
 
