@@ -74,6 +74,7 @@ const browserProjects = [
     resolve,
     optimizeDeps: {
       include: [
+        '@foxglove/crc',
         '@noble/hashes/sha2.js',
         'croner',
         'fast-check',
