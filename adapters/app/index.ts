@@ -28,7 +28,6 @@ export type {
   QueryContext,
   TaskContext,
   TaskOptions,
-  TaskOptionsWith,
   When,
 } from './model/define.js';
 export { AppError, Refused } from './wire/errors.js';
@@ -39,7 +38,6 @@ export type { AsJson, InputOf, OutputOf, Schema } from './model/schema.js';
 export { table } from './model/table.js';
 export type {
   Bounds,
-  CommandDatabase,
   Database,
   IndexDefinition,
   Migration,

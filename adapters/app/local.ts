@@ -39,9 +39,7 @@ export interface LocalApp<A extends App> extends NodeHandle, Api<A, false> {
    *
    *     await node.as(user, { signal, requestId: request.get('Idempotency-Key') }).command.pay(7);
    */
-  readonly as: ((user: UserOf<A>, options?: CallOptions) => Api<A, boolean>) &
-    // This signature fits `users.map(node.as)`.
-    ((user: UserOf<A>) => Api<A, boolean>);
+  readonly as: (user: UserOf<A>, options?: CallOptions) => Api<A, boolean>;
   /**
    * Reads the tables once. The read is linearizable: it sees each write that was acknowledged
    * before the call, on any node. It waits up to `timeoutMs` for a majority, or for a migration of

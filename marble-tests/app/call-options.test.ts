@@ -105,11 +105,11 @@ it('has one listener on a signal while calls are open, and none afterwards', asy
   expect(getEventListeners(signal, 'abort')).toEqual([]);
 });
 
-it('refuses wrong options, but not the index that map passes', () => {
+it('refuses wrong options', () => {
   const { as } = new SteppedCluster(journal).node('b');
   const controller = new AbortController();
-  for (const wrong of ['key', { requestID: 'r' }, controller.signal, { signal: controller }]) {
+  for (const wrong of ['key', 0, { requestID: 'r' }, controller.signal, { signal: controller }]) {
     expect(() => as('ann', wrong as never)).toThrow(/signal/);
   }
-  expect(['ann', 'bob'].map(as)).toHaveLength(2);
+  expect(as('ann', { signal: controller.signal })).toHaveProperty('command');
 });

@@ -167,13 +167,11 @@ describe('the id in the context', () => {
   });
 });
 
-it('lets a handler use the context, and a program leave it out', () => {
+it('lets a handler use the context, or leave it out', () => {
   type Handler = NonNullable<AppOptions['onError']>;
   const handler: Handler = (_error, _source, context) => {
     expectTypeOf(context).toEqualTypeOf<ErrorContext>();
   };
-  handler(new Error('of the program'), 'a route');
   expectTypeOf<(error: unknown, source: string) => void>().toExtend<Handler>();
-  expectTypeOf<Handler>().toExtend<(error: unknown, source: string) => void>();
   expect(handler).toHaveLength(3);
 });

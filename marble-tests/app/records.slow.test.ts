@@ -4,18 +4,12 @@ import { describe, expect, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
 import { defineApp, table } from '../../adapters/app/index.js';
 import type { Schema } from '../../adapters/app/model/schema.js';
-import type {
-  CommandDatabase,
-  Database,
-  TableDefinitions,
-  TableReader,
-  TableWriter,
-} from '../../adapters/app/model/table.js';
+import type { Database, TableDefinitions } from '../../adapters/app/model/table.js';
 import { SteppedCluster } from './stepped-cluster.js';
 
 function program<Tables extends TableDefinitions>(
   tables: Tables,
-  work: (db: CommandDatabase<Tables>) => unknown = () => null,
+  work: (db: Database<Tables>) => unknown = () => null,
 ) {
   const { command, app } = defineApp({ user: z.string(), tables });
   return app({ run: command.internal(({ db }) => void work(db)) });
@@ -37,7 +31,7 @@ interface Row {
   place: { x: number };
   items: { id?: number; text: string }[];
 }
-type Rows = CommandDatabase<{ rows: ReturnType<typeof table<Schema<object, Row>>> }>['rows'];
+type Rows = Database<{ rows: ReturnType<typeof table<Schema<object, Row>>> }>['rows'];
 
 /** The record `k` after a command of a program with this schema, or what `onError` has got. */
 async function after(schema: Schema, record: object, work: (rows: Rows, row: Row) => void) {
@@ -422,7 +416,7 @@ describe('patch', () => {
     await cluster.settle(cluster.node('a').command.run());
   });
 
-  it('is typed, and a mock of Database does not need it', async () => {
+  it('is typed', async () => {
     const tables = { pairs: table(Pair), texts: table(z.string()) };
     const wrong = program(tables, (db) => {
       // @ts-expect-error There is no such field.
@@ -432,8 +426,6 @@ describe('patch', () => {
     });
     const cluster = new SteppedCluster(wrong);
     expect(await cluster.codeOf(cluster.node('a').command.run())).toBe('missing');
-    type Mock = TableReader<string, object> & Pick<TableWriter<string>, 'set' | 'delete'>;
-    expectTypeOf<Mock>().toExtend<Database<typeof tables>['texts']>();
   });
 });
 
@@ -459,7 +451,7 @@ describe('db', () => {
   it('waits only for the migration of a table that is used', async () => {
     const cluster = await having({ k: 1 });
     const rows = table(Seat, { migrations: { broken: () => 1 } });
-    let use = (db: CommandDatabase<{ rows: typeof rows }>): unknown => ({ ...db });
+    let use = (db: Database<{ rows: typeof rows }>): unknown => ({ ...db });
     const node = await cluster.deploy(program({ rows }, (db) => use(db)));
     await cluster.settle(node.command.run());
     const uses: (typeof use)[] = [

@@ -4,7 +4,6 @@ import { firstValueFrom } from 'rxjs';
 import * as v from 'valibot';
 import { expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import type { CommandContext, TaskContext } from '../../adapters/app/index.js';
 import { defineApp, table } from '../../adapters/app/index.js';
 import { SteppedCluster } from './stepped-cluster.js';
 
@@ -45,26 +44,6 @@ it('infers inputs and results from valibot and zod', async () => {
   // @ts-expect-error The page gives the input of the schema, not its output.
   const invalid = page.command.post({ at: 1 });
   await expect(cluster.settle(invalid)).rejects.toThrow('the input is invalid: at:');
-});
-
-it('lets a program wrap and fake the functions that take a name or a procedure', async () => {
-  const names: string[] = [];
-  type Context = CommandContext<string, Record<string, never>> & Pick<TaskContext<string>, 'run'>;
-  const fake: Context = {
-    db: {},
-    user: 'ann',
-    now: 0,
-    schedule: (_, name: string) => void names.push(name),
-    cancel: (name: string) => names.includes(name),
-    run: async (name: string) => names.push(name),
-  };
-  const wrapped: Context = {
-    ...fake,
-    schedule: (when, name, input) => fake.schedule({ ...when, key: fake.user }, name, input),
-    run: (name, input) => fake.run(name, input),
-  };
-  wrapped.schedule({}, 'mail');
-  expect([await wrapped.run('post'), wrapped.cancel('mail', 'ann')]).toEqual([2, true]);
 });
 
 it('sends NaN as null, and warns once for each procedure', async () => {

@@ -5,7 +5,7 @@ import { changesUnder } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { textOfKey, timersTable } from '../data/layout.js';
 import type { Reader } from '../data/reader.js';
-import type { App, Procedure, TaskOptionsWith } from '../model/define.js';
+import type { App, Procedure, TaskOptions } from '../model/define.js';
 import { namesOf, procedureOf } from '../model/procedures.js';
 import { AppError, codes, Refused } from '../wire/errors.js';
 import { RanTooLong } from '../run/run-limit.js';
@@ -39,7 +39,7 @@ export function mayBeUnrun({ error = leaderWasLost }: Timer): boolean {
 export function optionsOf(
   app: App,
   { name, excused = 0 }: Timer,
-): typeof defaults & TaskOptionsWith<Procedure> {
+): typeof defaults & TaskOptions<Procedure> {
   const options = { ...defaults, ...procedureOf(app, name)?.options };
   return { ...options, attempts: options.attempts + excused };
 }

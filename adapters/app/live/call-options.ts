@@ -22,8 +22,7 @@ const aborts = new WeakMap<AbortSignal, Observable<unknown>>();
 
 /** Throws a TypeError. */
 export function callOptionsOf(given: unknown): CallOptions {
-  // `users.map(node.as)` passes an index.
-  if (given === undefined || typeof given === 'number') return {};
+  if (given === undefined) return {};
   const { signal, requestId, ...others } = { ...given } as CallOptions;
   if (!given || typeof given !== 'object' || 'aborted' in given || Object.keys(others).length > 0) {
     throw new TypeError('the options of as(user, options) are { signal, requestId }');

@@ -6,9 +6,9 @@ import { guarded } from './guards.js';
 import { proceduresOf, requireSchema } from './procedures.js';
 import type { AsJson, InputOf, OutputOf, Schema } from './schema.js';
 import { isSchema } from './schema.js';
-import type { CommandDatabase, Database, ReadOnlyDatabase, TableDefinitions } from './table.js';
+import type { Database, ReadOnlyDatabase, TableDefinitions } from './table.js';
 import type { PageRequest } from '../wire/page.js';
-import type { DefineTrigger, TriggerContext } from './trigger.js';
+import type { DefineTrigger } from './trigger.js';
 import { triggerFrom } from './trigger.js';
 
 export interface QueryContext<User, Tables extends TableDefinitions> {
@@ -50,17 +50,8 @@ export interface When {
   readonly key?: string;
 }
 
-/**
- * A wrapper or fake of `schedule`, `cancel` or `run` may take its target for a name. Two things let
- * it compile. Its untyped parameter gets this type, from an overload that `this: never` hides from
- * calls; for that, all overloads need the same type parameters. And a parameter of the type
- * `string` fits `Target & Procedure`, because TypeScript erases `Target` in an assignment.
- */
-type AnyTarget = any;
-
-/** A command gets a `CommandDatabase`, which also has `patch`. A fake needs only the default. */
-export interface CommandContext<User, Tables extends TableDefinitions, Db = Database<Tables>> {
-  readonly db: Db;
+export interface CommandContext<User, Tables extends TableDefinitions> {
+  readonly db: Database<Tables>;
   readonly user: User;
   /**
    * The leader's `Date.now()`. Use it instead of `Date.now()`, because in a test it is the virtual
@@ -80,28 +71,19 @@ export interface CommandContext<User, Tables extends TableDefinitions, Db = Data
    *     schedule({ afterMs: 600_000, key: id }, release, id);
    */
   readonly schedule: {
-    <Args extends unknown[], Target = unknown>(
+    <Args extends unknown[]>(
       when: When,
-      procedure: Target & Procedure<'command' | 'task', boolean, Args>,
+      procedure: Procedure<'command' | 'task', boolean, Args>,
       ...input: NoInfer<Args>
     ): void;
-    <_Args extends unknown[], _Target = unknown>(
-      this: never,
-      when: When,
-      name: AnyTarget,
-      input?: unknown,
-    ): void;
-    <_Args extends unknown[], _Target = unknown>(when: When, name: string, input?: unknown): void;
+    (when: When, name: string, input?: unknown): void;
   };
   /**
    * Removes the timer, task or cron that `schedule` has set with this name and key. It also takes
    * the procedure instead of its name. Returns false if there is none. An attempt of a task that
    * has already begun runs on.
    */
-  readonly cancel: {
-    <_Target>(this: never, name: AnyTarget, key: string): boolean;
-    <Target>(name: string | (Target & Procedure<'command' | 'task'>), key: string): boolean;
-  };
+  readonly cancel: (name: string | Procedure<'command' | 'task'>, key: string) => boolean;
 }
 
 export interface TaskContext<User> {
@@ -130,23 +112,15 @@ export interface TaskContext<User> {
    * name, or the procedure itself, so that the compiler checks the input.
    */
   readonly run: {
-    <Args extends unknown[], Result, Target = unknown>(
-      procedure: Target & Procedure<'command' | 'query', boolean, Args, Result>,
+    <Args extends unknown[], Result>(
+      procedure: Procedure<'command' | 'query', boolean, Args, Result>,
       ...input: NoInfer<Args>
     ): Promise<AsJson<Result>>;
-    <_Args extends unknown[], _Result, _Target = unknown>(
-      this: never,
-      name: AnyTarget,
-      input?: unknown,
-    ): Promise<unknown>;
-    <_Args extends unknown[], _Result, _Target = unknown>(
-      name: string,
-      input?: unknown,
-    ): Promise<unknown>;
+    (name: string, input?: unknown): Promise<unknown>;
   };
 }
 
-export interface TaskOptions {
+export interface TaskOptions<Command = never> {
   /**
    * How often the task is tried. Default 20, which take about 8 hours. If the leader changes during
    * an attempt, the task runs again even with `attempts: 1`. After an orderly stop or hand-over,
@@ -163,17 +137,12 @@ export interface TaskOptions {
    * before it repeats an attempt of the old leader. Default 30,000.
    */
   readonly timeoutMs?: number;
-  /** The command that gets the input after the last attempt has failed. Default: none. */
-  readonly onFailed?: string;
-}
-
-export type TaskOptionsWith<Command> = Omit<TaskOptions, 'onFailed'> & {
   /**
    * The command that gets the task's input after the last attempt has failed. Give its name, or the
    * command itself, so that the compiler checks the input. Default: none.
    */
   readonly onFailed?: string | Command;
-};
+}
 
 /** A command without a schema ignores the input. */
 type CommandFor<Input, Args extends unknown[]> = Procedure<'command', boolean, Args> &
@@ -197,7 +166,7 @@ export interface Procedure<
   readonly isPublic: IsPublic;
   readonly input: Schema | null;
   readonly run: (context: object, input: unknown) => Result;
-  readonly options: TaskOptions;
+  readonly options: TaskOptions<Procedure>;
   /** Of a presence: the table that gets the result of `run` as a record. */
   readonly table?: string;
   /** Set by `cron`. */
@@ -410,20 +379,12 @@ export interface AppBuilder<U extends Schema, Tables extends TableDefinitions> {
    * synchronous, and schedule a task for any other effect. If it throws, it writes nothing. The
    * caller gets the code of a `Refused`, and `rxraft/internal` for any other exception.
    */
-  readonly command: Guardable<
-    'command',
-    true,
-    CommandContext<OutputOf<U>, Tables, CommandDatabase<Tables>>
-  > & {
+  readonly command: Guardable<'command', true, CommandContext<OutputOf<U>, Tables>> & {
     /**
      * Defines a command for timers, tasks and the server, which no page can call. Its `user` is
      * null if the caller has no user.
      */
-    readonly internal: Guardable<
-      'command',
-      false,
-      CommandContext<OutputOf<U> | null, Tables, CommandDatabase<Tables>>
-    >;
+    readonly internal: Guardable<'command', false, CommandContext<OutputOf<U> | null, Tables>>;
   };
   /**
    * Defines a live query, which each user can call. It runs again when a record or range that it
@@ -467,12 +428,12 @@ export interface AppBuilder<U extends Schema, Tables extends TableDefinitions> {
   readonly task: {
     <Args extends unknown[] = unknown[]>(
       run: (context: TaskContext<OutputOf<U>>) => ObservableInput<unknown>,
-      options?: TaskOptionsWith<CommandFor<undefined, Args>>,
+      options?: TaskOptions<CommandFor<undefined, Args>>,
     ): Procedure<'task', false, []>;
     <S extends Schema, Args extends unknown[] = unknown[]>(
       input: S,
       run: (context: TaskContext<OutputOf<U>>, input: OutputOf<S>) => ObservableInput<unknown>,
-      options?: TaskOptionsWith<CommandFor<InputOf<S>, Args>>,
+      options?: TaskOptions<CommandFor<InputOf<S>, Args>>,
     ): Procedure<'task', false, ArgsOf<InputOf<S>>>;
   };
   /**
@@ -500,13 +461,7 @@ export interface AppBuilder<U extends Schema, Tables extends TableDefinitions> {
    * });
    * ```
    */
-  readonly trigger: DefineTrigger<
-    Tables,
-    TriggerContext<Tables> & {
-      /** The user of the command or timer that has written. Null for any other write. */
-      readonly user: OutputOf<U> | null;
-    }
-  >;
+  readonly trigger: DefineTrigger<OutputOf<U>, Tables>;
   /** Names the commands, queries, tasks and triggers, and returns the app for `startApp`. */
   readonly app: {
     <P extends Procedures>(procedures: P): App<U, Tables, P>;

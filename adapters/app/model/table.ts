@@ -170,6 +170,10 @@ export type TableReader<Row, Indexes> = Selection<Row> & {
   get(key: string): Row | undefined;
 } & { readonly [Name in keyof Indexes]: Index<Row, Values<Row, FieldsOf<Indexes[Name]>>> };
 
+type ChangesOf<Row> = unknown extends Row
+  ? object
+  : Partial<Exclude<Extract<Row, object>, readonly unknown[] | Date | Uint8Array>>;
+
 export interface TableWriter<Row> {
   /**
    * Adds the record, or replaces it as a whole. Throws a Refused with the code `duplicate` if
@@ -181,14 +185,6 @@ export interface TableWriter<Row> {
   set(key: string, record: Row): void;
   /** Deletes the record. Returns false if there is no such record. */
   delete(key: string): boolean;
-}
-
-type ChangesOf<Row> = unknown extends Row
-  ? object
-  : Partial<Exclude<Extract<Row, object>, readonly unknown[] | Date | Uint8Array>>;
-
-/** An alias, which a user's declarations can spell out. An interface would need a public name. */
-type TablePatcher<Row> = {
   /**
    * Changes these top-level fields, and keeps the others as they are stored. Throws a Refused with
    * the code `missing` if there is no such record, or `duplicate` as `set` does.
@@ -204,7 +200,7 @@ type TablePatcher<Row> = {
    *   A strict schema refuses that patch, unless the patch also has `token: undefined`.
    */
   patch(key: string, changes: ChangesOf<Row>): void;
-};
+}
 
 export type RowOf<Table extends TableDefinitions[string]> = OutputOf<Table['schema']>;
 
@@ -212,14 +208,9 @@ export type ReadOnlyDatabase<Tables extends TableDefinitions> = {
   readonly [Name in keyof Tables]: TableReader<RowOf<Tables[Name]>, Tables[Name]['indexes']>;
 };
 
-/** A `db` without `patch`, so that a mock needs only `set` and `delete` to write. */
-export type Database<Tables extends TableDefinitions> = ReadOnlyDatabase<Tables> & {
-  readonly [Name in keyof Tables]: TableWriter<InputOf<Tables[Name]['schema']>>;
-};
-
 /** The `db` that a command gets. An index with the name `patch` hides that method. */
-export type CommandDatabase<Tables extends TableDefinitions> = Database<Tables> & {
+export type Database<Tables extends TableDefinitions> = ReadOnlyDatabase<Tables> & {
   readonly [Name in keyof Tables]: Tables[Name]['indexes'] extends { readonly patch: unknown }
-    ? unknown
-    : TablePatcher<InputOf<Tables[Name]['schema']>>;
+    ? Omit<TableWriter<InputOf<Tables[Name]['schema']>>, 'patch'>
+    : TableWriter<InputOf<Tables[Name]['schema']>>;
 };

@@ -1,13 +1,16 @@
 /** The types of `trigger`, and the check of its arguments. */
 import { ConfigError } from '../../../lib/config.js';
 import type { CommandContext, Procedure, Procedures } from './define.js';
-import type { CommandDatabase, RowOf, TableDefinitions } from './table.js';
+import type { RowOf, TableDefinitions } from './table.js';
 
 /** What a trigger schedules has no user, so it schedules only internal commands and tasks. */
-export type TriggerContext<Tables extends TableDefinitions> = Pick<
-  CommandContext<null, Tables, CommandDatabase<Tables>>,
+export interface TriggerContext<User, Tables extends TableDefinitions> extends Pick<
+  CommandContext<null, Tables>,
   'db' | 'now' | 'schedule' | 'cancel'
->;
+> {
+  /** The user of the command or timer that has written. Null for any other write. */
+  readonly user: User | null;
+}
 
 /** Both records include the table's `defaults`. The fields of a login's table are `unknown`. */
 export interface TriggerChange<Row> {
@@ -42,11 +45,11 @@ export type Trigger = Procedure<'trigger', false, []>;
  * A login deletes dependent records in batches of 200, so their triggers may make three writes for
  * each. At `maxStateBytes`, a login is refused if its trigger writes to the app's own tables.
  */
-export interface DefineTrigger<Tables extends TableDefinitions, Context = TriggerContext<Tables>> {
+export interface DefineTrigger<User, Tables extends TableDefinitions> {
   <Name extends (keyof Tables & string) | `auth.${string}`>(
     table: Name,
     run: (
-      context: Context,
+      context: TriggerContext<User, Tables>,
       change: TriggerChange<
         Name extends keyof Tables ? RowOf<Tables[Name]> : Record<string, unknown>
       >,

@@ -48,11 +48,8 @@ export interface ErrorContext {
   readonly attempt?: number | undefined;
 }
 
-/**
- * Receives an exception of the app's code. `source`: such as `command hold`. A node always passes
- * one context. It is a rest parameter so that a program may call its handler without one.
- */
-export type OnError = (error: unknown, source: string, ...context: ErrorContext[]) => void;
+/** Receives an exception of the app's code. `source`: such as `command hold`. */
+export type OnError = (error: unknown, source: string, context: ErrorContext) => void;
 
 /** The work that has failed, with its whole user. */
 export interface FailedWork extends Omit<ErrorContext, 'userId'> {

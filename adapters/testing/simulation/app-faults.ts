@@ -4,7 +4,6 @@ import { lastValueFrom, pipe } from 'rxjs';
 import type { NodeId } from '../../../lib/position.js';
 import type { AppState } from '../../app/data/app-state.js';
 import type { App } from '../../app/model/define.js';
-import type { OnError } from '../../app/run/error-context.js';
 import type { Sessions } from '../../app/live/sessions.js';
 import { duplication, latency, loss } from '../../network/memory-network.js';
 import { AppCluster } from '../app-cluster.js';
@@ -16,7 +15,7 @@ export interface AppWorld {
   readonly now: () => number;
   readonly skipTo: (time: number) => void;
   readonly note: (text: string) => void;
-  readonly onError: OnError;
+  readonly onError: (error: unknown, source: string) => void;
   readonly onApplied: (state: AppState) => void;
 }
 

@@ -4,7 +4,6 @@ import type { Api, Calls, Target } from '../../app/client/api.js';
 import { apiOf, targetOf } from '../../app/client/api.js';
 import type { AppState } from '../../app/data/app-state.js';
 import type { App } from '../../app/model/define.js';
-import type { OnError } from '../../app/run/error-context.js';
 import { isUnavailable, Refused } from '../../app/wire/errors.js';
 import type { LocalApp, UserOf } from '../../app/local.js';
 import { readOnce } from '../../app/data/read.js';
@@ -133,7 +132,7 @@ class AppRun<A extends App> implements AppWorld {
     if (events.length > eventCounts.kept) events.shift();
   };
 
-  readonly onError: OnError = (error, source) => {
+  readonly onError = (error: unknown, source: string): void => {
     const text = errorMessage(error);
     const isNoBug = isOrdinary(error) || /^(its leader was|two leaders were) lost/.test(text);
     if (isNoBug || this.options.isExpected?.(error, source)) this.note(`${source}: ${text}`);
