@@ -7,7 +7,7 @@ import type { Operation, Range, StoredEntry } from '../store/index.js';
 import { intersect, toKey, withPrefix } from '../store/index.js';
 import type { Answer, Request } from './protocol.js';
 
-export const maxRows = 50;
+const maxRows = 50;
 const maxCellBytes = 200;
 
 const columns = ['key', 'value', 'revision', 'expires in'];
@@ -37,7 +37,7 @@ export async function listKeys(
   return listing([{ name: 'Keys', columns, rows, total }], who);
 }
 
-export function listing(tables: readonly DataTable[], { prefixes }: Identity): PageAnswer {
+function listing(tables: readonly DataTable[], { prefixes }: Identity): PageAnswer {
   const text = prefixes.length === 0 ? '' : `You may read only ${prefixes.join(', ')}`;
   return { outcome: 'done', text, tables };
 }
@@ -57,7 +57,7 @@ function rowOf({ key, value, revision, expiresAt }: StoredEntry): string[] {
   return [cellOf(key), cellOf(value), String(revision), expiresAt === 0 ? '' : `${seconds} s`];
 }
 
-export function cellOf(bytes: Uint8Array): string {
+function cellOf(bytes: Uint8Array): string {
   const shown = bytes.subarray(0, maxCellBytes);
   // `stream` drops a character that is cut in two.
   const text = isUtf8(bytes)

@@ -1,5 +1,5 @@
 /** The port of a store, for apps: operators read and export their keys there. It needs Node. */
-export { cellOf, listing, maxRows, readableRanges } from './dashboard-rows.js';
+export { readableRanges } from './dashboard-rows.js';
 export { hostStore, storeSettingsOf } from './host.js';
 export { maxJsonBytes, parseJson } from './json-text.js';
 export type { ArchiveOptions } from '../archive/options.js';

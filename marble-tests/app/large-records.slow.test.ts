@@ -3,7 +3,6 @@ import { expect, it } from 'vitest';
 import { z } from 'zod';
 import { Admin } from '../../adapters/app/admin/admin.js';
 import { browse } from '../../adapters/app/admin/dashboard/browse.js';
-import { answerPage } from '../../adapters/app/admin/dashboard/listing.js';
 import type { AppState } from '../../adapters/app/data/app-state.js';
 import { defineApp, table } from '../../adapters/app/index.js';
 import type { Sessions } from '../../adapters/app/live/sessions.js';
@@ -76,10 +75,6 @@ it.each<[string, (admin: Admin, state: AppState) => unknown]>([
   ['an import', (admin) => admin.edit(edits.map((edit) => ({ ...edit, type: 'set' })))],
   ['deletes', (admin) => admin.edit(edits.map((edit) => ({ ...edit, type: 'delete' })))],
   ['the dashboard', (_, state) => browse(state, { ...search, type: 'browse' }, who)],
-  [
-    'an older dashboard',
-    (_, state) => answerPage(state, { type: 'list', prefix: '' }, who, () => undefined),
-  ],
 ])('reads few records for a step of %s', async (_, step) => {
   const { cluster, admin, state } = await filled();
   const most = countReads(state);

@@ -90,21 +90,18 @@ it('with certificates, forwards commands, and shows each dashboard what it may r
         resolve(frame);
       });
     });
-  const list = { type: 'list', prefix: '' };
+  const browse = { type: 'browse', index: '', values: [], isReversed: false, after: null };
   await expect
-    .poll(() => ask('all', list), patiently)
-    .toMatchObject({
-      tables: [
-        { name: 'notes', total: 2 },
-        { name: 'counts', total: 0 },
-        { rows: [['mail/0', 'failed', '1', 'no mailbox', "'hello'"]] },
-        { name: 'Timers and tasks', total: 2 },
-      ],
-    });
-  expect(await ask('some', list)).toMatchObject({
-    tables: [{ rows: [['a', "{ owner: 'ann', text: 'v' }"]], total: 1 }, { total: 1 }],
+    .poll(() => ask('all', { ...browse, table: 'notes' }), patiently)
+    .toMatchObject({ sheet: { rows: [{ key: 'a' }, { key: 'b' }], queues: { failed: 1 } } });
+  expect(await ask('some', { ...browse, table: 'notes' })).toMatchObject({
+    sheet: { rows: [{ key: 'a' }], total: 1 },
   });
-  expect(await ask('some', { ...list, prefix: 'b' })).toMatchObject({ tables: [] });
+  expect(await ask('some', { ...browse, table: '$timers' })).toMatchObject({ sheet: { total: 1 } });
+  expect(await ask('all', { type: 'list', prefix: '' })).toMatchObject({
+    outcome: 'refused',
+    text: expect.stringMatching('reload the page') as string,
+  });
   expect(await ask('all', { type: 'put', key: 'k', value: '' })).toMatchObject({
     outcome: 'refused',
   });

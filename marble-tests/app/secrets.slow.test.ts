@@ -165,7 +165,6 @@ it('a lower role keeps the ordinary tables, and a prefix or the log adds nothing
     await editor.app({ type: 'export', prefix: 'notes/' }),
     await editor.app({ type: 'run', name: 'note' }),
     await editor.http('/kv/notes/n'),
-    await editor.page({ type: 'list', prefix: '' }),
     await editor.page(browse('notes')),
     await boss.http('/kv/notes/n'),
   ]) {
@@ -177,14 +176,12 @@ it('a lower role keeps the ordinary tables, and a prefix or the log adds nothing
   });
   expect(await named.http(`/kv/keys/${token}`)).toContain('forbidden');
   expect(await editor.followLog()).toMatchObject({ reason: 'forbidden' });
-  expect(await boss.page({ type: 'list', prefix: '' })).toContain(token);
   await node.stop();
   expect(audited()).toEqual([
     'editor export notes/: begun',
     'editor run note: done',
     expect.stringMatching(/^named get keys\/sha256:\w{16}: forbidden$/),
     'editor watch: forbidden',
-    'boss browse all tables: done',
   ]);
 });
 

@@ -24,21 +24,7 @@ let browser: Browser;
 beforeAll(async () => void (browser = await driver.launch(chromium)));
 afterAll(() => browser.close());
 
-/** The fields that the frames of an older node lack, and the requests that it knows. */
-const brakeFields = ['canHold', 'isHeld', 'work', 'isAdmin'];
-const withoutBrake = { lacks: brakeFields, knows: /"type":"(list|browse|open)"/ };
-const withoutTabs = {
-  lacks: [...brakeFields, 'canBrowse', 'keepsErrors', 'procedures'],
-  knows: /"type":"list"/,
-};
-
-/** The `older` nodes close the connection at a request that they don't know. */
-async function open(
-  { address }: Pick<DeskNode, 'address'>,
-  view: string,
-  older: readonly Pick<DeskNode, 'address'>[] = [],
-  { lacks, knows } = withoutTabs,
-) {
+async function open({ address }: Pick<DeskNode, 'address'>, view: string) {
   const page = await browser.newPage({ viewport: { width: 1280, height: 720 } });
   const errors: Error[] = [];
   page.setDefaultTimeout(60_000);
@@ -52,18 +38,6 @@ async function open(
     await page.close();
     expect(errors).toEqual([]);
   });
-  for (const node of older) {
-    await page.routeWebSocket(`ws://${node.address}/live`, (socket) => {
-      const server = socket.connectToServer();
-      server.onMessage((text) => {
-        const frame: unknown = JSON.parse(String(text), (name, value: unknown) =>
-          lacks.includes(name) ? undefined : value,
-        );
-        socket.send(JSON.stringify(frame));
-      });
-      socket.onMessage((text) => (knows.test(String(text)) ? server.send(text) : socket.close()));
-    });
-  }
   await page.goto(`http://${address}/dashboard/?view=${view}`);
   return {
     page,
@@ -174,16 +148,17 @@ it('has on top a slow query that runs only on a follower, and names a missing no
   await page.locator('.diagram .message').first().waitFor({ state: 'attached' });
 });
 
-it('shows error texts as text, with time and node, and does not ask an older node', async () => {
-  const [a, ...older] = await startDesks(['a', 'b']);
+it('shows error texts as text, with time and node, and names a node that is down', async () => {
+  const [a, , c] = await startDesks(['a', 'b', 'c']);
   await a.command.remind();
-  const { page, press } = await open(a, 'code', older);
-  await page.getByText('b has no figures').waitFor();
+  const { page, press } = await open(a, 'code');
+  await c?.stop();
+  await page.getByText('c does not respond, so').waitFor();
   await press('Last errors of task mail');
   const refusals = page.getByRole('group', { name: 'Refusals' });
   await refusals.getByText(`no-mailbox: ${markup}`).waitFor();
   await refusals.getByText(/^\d{4}-.*Z on a$/).waitFor();
-  await page.getByText('No texts from b: upgrade the node.').waitFor();
+  await page.getByText('No texts from c: the node does not respond.').waitFor();
   await expectReadable(page);
   await press('Close');
   await refusals.waitFor({ state: 'hidden' });
@@ -254,18 +229,6 @@ it('follows a trigger through a failed pass, its repair, and missed changes', as
   await shown.getByText(/Absent.*missing on a/).waitFor();
   const metrics = await (await fetch(`http://${listen}/metrics`)).text();
   expect(metrics).toMatch('rxraft_app_trigger_missed_changes{name="revenue",table="orders"} 1');
-});
-
-it('avoids an older leader, and shows the plain list if all nodes are older', async () => {
-  const nodes = await startDesks(['a', 'b']);
-  const [a] = nodes;
-  await a.command.put({ k: ticket() });
-  const mixed = await open(a, 'tables', [a]);
-  await expect.poll(mixed.keys).toEqual(['k']);
-  await mixed.press('Code');
-  await mixed.page.getByText('a has no figures: upgrade it').waitFor();
-  const { page } = await open(a, 'tables', nodes);
-  await page.locator('.data').getByText('Paper jam').waitFor();
 });
 
 it('shows secret tables and the timers as locked to a role below admin', async () => {
@@ -381,17 +344,6 @@ it('shows the progress of a cancellation, and how far it came if it is cut off',
   await cut();
   await page.getByText('Cancelling refund stopped after 500 of 1,200.').waitFor();
   await page.getByRole('button', { name: 'Cancel all 700', disabled: false }).waitFor();
-});
-
-it('shows the hold of a node without a brake, and refuses Hold and Resume there', async () => {
-  const { node } = await startWallet(1);
-  const older = await open(node, 'tables', [node], withoutBrake);
-  await older.press('Hold');
-  await older.page.getByText("Can't hold: a runs an older rxraft: upgrade all nodes").waitFor();
-  await (await open(node, 'tables')).press('Hold');
-  await older.press('Resume');
-  await older.page.getByText("Can't resume: a runs an older rxraft: run rxraft resume").waitFor();
-  await expect.poll(older.keys).toEqual([customerKey(0)]);
 });
 
 it('shows the hold and the work to a writer, without their buttons', async () => {

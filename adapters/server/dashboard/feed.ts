@@ -40,6 +40,10 @@ const maxProcedures = 500;
 
 const emptyLog = { last: origin, snapshot: 0, entries: [] };
 
+/** A page of 0.8 sends its requests only to nodes that report these. */
+const abilities = { canList: true };
+const appAbilities = { canBrowse: true, keepsErrors: true, canHold: true };
+
 export class DashboardFeed {
   private subscribers = 0;
   private readonly load = new LoadMeter();
@@ -126,13 +130,14 @@ export class DashboardFeed {
   }
 
   private statusFrame(load: Load, hasFigures: boolean): StatusFrame {
+    const { isApp } = this.options;
     const procedures = hasFigures ? this.options.procedures?.() : undefined;
     const { status, config, log, peers } = this.options.report();
     const { id: node, cluster, pid, role, term, leader, ...rest } = status;
     const { commit, applied, keys, members, paused, writeMs, notice, health, history } = rest;
     return {
       type: 'status',
-      canList: true,
+      ...abilities,
       at: this.now(),
       node,
       cluster,
@@ -140,8 +145,7 @@ export class DashboardFeed {
       role,
       term,
       leader,
-      ...(this.options.isApp === true && { isApp: true, canBrowse: true, keepsErrors: true }),
-      ...(this.options.isApp === true && { canHold: true, isHeld: status.isHeld === true }),
+      ...(isApp && { isApp, isHeld: status.isHeld === true, ...appAbilities }),
       ...(procedures && { procedures: busiest(procedures) }),
       ...(status.triggers && { triggers: status.triggers }),
       ...(keys !== undefined && { keys }),

@@ -27,16 +27,8 @@ export type DashboardFrame = StatusFrame | EventsFrame | AnswerFrame;
 /** The first frame, and then sent at a steady rate. */
 export interface StatusFrame {
   readonly type: 'status';
-  /** An older node closes the connection at the request `list`. */
-  readonly canList?: boolean;
   /** Only the commands of the app change the data. */
   readonly isApp?: boolean;
-  /** It takes requests about tables and timers. An older node closes the connection at one. */
-  readonly canBrowse?: boolean;
-  /** The same for the request `errors`. */
-  readonly keepsErrors?: boolean;
-  /** The same for the requests `hold`, `resume` and `cancelAll`. */
-  readonly canHold?: boolean;
   /** No timer, task or cron of the app begins. */
   readonly isHeld?: boolean;
   readonly at: number;
@@ -158,11 +150,11 @@ export interface Sheet {
   readonly tables: readonly TableSummary[];
   /** The timers in each queue. Null: the client may not read all of them. */
   readonly queues: Readonly<Record<string, number>> | null;
-  /** Absent if the client may not read all timers, or the node is older. */
+  /** Absent if the client may not read all timers. */
   readonly work?: readonly PendingWork[];
   readonly canWrite: boolean;
-  /** The client may hold, resume and cancel by name. An older node does not say. */
-  readonly isAdmin?: boolean;
+  /** The client may hold, resume and cancel by name. */
+  readonly isAdmin: boolean;
   readonly columns: readonly string[];
   readonly rows: readonly SheetRow[];
   /** The number of all rows that match. Null: counting them would take long. */

@@ -57,7 +57,6 @@ type WithoutId<Request> = Request extends unknown ? Readonly<Omit<Request, 'id'>
 /** A request about the tables, timers and errors of an app. */
 export type AppRequest = WithoutId<v.InferOutput<typeof appRequest>>;
 export type BrowseRequest = Extract<AppRequest, { type: 'browse' }>;
-export type BrakeRequest = Extract<AppRequest, { type: 'hold' | 'resume' | 'cancelAll' }>;
 export type ErrorsRequest = Extract<AppRequest, { type: 'errors' }>;
 
 export function isAppRequest(request: PageRequest | AppRequest): request is AppRequest {

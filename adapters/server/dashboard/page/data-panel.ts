@@ -2,7 +2,7 @@
 import type { TemplateResult } from 'lit/html.js';
 import { html, nothing } from 'lit/html.js';
 import type { Observable } from 'rxjs';
-import { BehaviorSubject, exhaustMap, filter, of, switchMap, tap, timer } from 'rxjs';
+import { BehaviorSubject, exhaustMap, filter, switchMap, tap, timer } from 'rxjs';
 import type { DataTable } from '../protocol.js';
 import type { Model } from './model.js';
 import type { Outcome, Requests } from './requests.js';
@@ -21,8 +21,8 @@ export class DataPanel {
   readonly refreshing$: Observable<Listing> = this.prefix$.pipe(
     switchMap((prefix) =>
       timer(typingMs, refreshMs).pipe(
-        filter(() => this.model.hasList && document.visibilityState === 'visible'),
-        exhaustMap(() => this.list(prefix)),
+        filter(() => this.model.isKeyValueStore && document.visibilityState === 'visible'),
+        exhaustMap(() => this.requests.request({ type: 'list', prefix })),
       ),
     ),
     tap((listing) => (this.listing = listing)),
@@ -44,13 +44,6 @@ export class DataPanel {
       </div>
       ${text === '' ? nothing : html`<p>${text}</p>`} ${tables.map(tableView)}
     </section>`;
-  }
-
-  private list(prefix: string): Observable<Listing> {
-    const node = this.model.requestTarget;
-    return node === null || node.status?.canList === true
-      ? this.requests.request({ type: 'list', prefix })
-      : of({ text: `${node.id} can't list its data: upgrade it.` });
   }
 }
 

@@ -45,7 +45,7 @@ export function page(options: PageOptions): TemplateResult {
   const spoken = player.isPlaying && nodesAt(run, moment).length > 0 ? verdict : '';
   const clusterView = (): TemplateResult =>
     html`<main>
-      ${timeView(player, diagram, hint)} ${model.canPut ? form.template : nothing}
+      ${timeView(player, diagram, hint)} ${model.isKeyValueStore ? form.template : nothing}
       <section class="now" aria-label="Cluster">
         <h2>Cluster</h2>
         ${ringView(player, moment)}
@@ -56,7 +56,7 @@ export function page(options: PageOptions): TemplateResult {
           ${logsView(cluster, moment, { countsCopies: false })}
         </section>
       </div>
-      ${storyView(player, moment)} ${model.hasList ? data.template : nothing}
+      ${storyView(player, moment)} ${model.isKeyValueStore ? data.template : nothing}
       <section class="curves" aria-label="The last minute">
         ${guard([samples, moment], () => curves(samples, moment, end))}
       </section>

@@ -146,33 +146,18 @@ export class Model {
     return this.leader ?? this.responding[0] ?? null;
   }
 
-  /** The same among the nodes that take the requests about an app. */
-  get appTarget(): Member | null {
-    return [this.leader, ...this.responding].find((node) => node?.status?.canBrowse) ?? null;
+  get isApp(): boolean {
+    return [...this.nodes.values()].some(({ status }) => status?.isApp);
   }
 
-  get canBrowse(): boolean {
-    return [...this.nodes.values()].some(({ status }) => status?.canBrowse);
-  }
-
-  /** An older node reports a hold only in its notice. */
   get isHeld(): boolean {
-    const status = this.appTarget?.status;
-    return status?.isHeld ?? status?.notice?.includes('is on hold') === true;
+    return this.requestTarget?.status?.isHeld === true;
   }
 
-  /** The plain list is for key-value stores, and for apps that have only older nodes. */
-  get hasList(): boolean {
-    return this.isKeyValueStore && !this.canBrowse;
-  }
-
-  /** Programs other than the key-value store report no number of keys. */
+  /** Only a store and an app report a number of keys. */
   get isKeyValueStore(): boolean {
-    return [...this.nodes.values()].some(({ status }) => status !== null && 'keys' in status);
-  }
-
-  get canPut(): boolean {
-    return this.isKeyValueStore && ![...this.nodes.values()].some(({ status }) => status?.isApp);
+    const hasKeys = ({ status }: Member): boolean => status !== null && 'keys' in status;
+    return !this.isApp && [...this.nodes.values()].some(hasKeys);
   }
 
   private onFrame(node: Member, frame: DashboardFrame, now: number): void {
@@ -194,7 +179,7 @@ export class Model {
     node.isUnresponsive = false;
     const { procedures = node.procedures, triggers, ...status } = frame;
     node.triggers = triggers;
-    node.procedures = status.canBrowse ? procedures : undefined;
+    node.procedures = procedures;
     node.status = status;
     this.samples.onLoad(node.id, frame.load);
     timeline.onStatus(node.id, status);

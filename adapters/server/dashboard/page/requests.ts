@@ -18,7 +18,7 @@ import {
 import { ofType } from '../../../../lib/selectors.js';
 import type { DashboardFrame } from '../protocol.js';
 import { maxAppFrameBytes, maxRequestBytes } from '../protocol.js';
-import type { AppRequest, BrakeRequest, PageAnswer, PageRequest } from '../requests.js';
+import type { AppRequest, PageAnswer, PageRequest } from '../requests.js';
 import type { ConnectionEvent } from './connection.js';
 import type { Member, Model } from './model.js';
 import { isResponding } from './model.js';
@@ -50,27 +50,15 @@ export class Requests {
 
   /** The same for the tables and timers of an app. */
   askApp(asked: AppRequest): Observable<Outcome> {
-    return this.send(asked, () => this.model.appTarget, [maxAppFrameBytes, 'the command line']);
-  }
-
-  /** The same for hold, resume and cancel by name, at which an older node would disconnect. */
-  askBrake(asked: BrakeRequest): Observable<Outcome> {
-    return defer(() => {
-      const node = this.model.appTarget;
-      if (node === null || node.status?.canHold) return this.askApp(asked);
-      const remedy = asked.type === 'resume' ? 'run rxraft resume' : 'upgrade all nodes';
-      const text = `${node.id} runs an older rxraft: ${remedy}`;
-      return of<Outcome>({ outcome: 'refused', text, node: node.id, elapsedMs: 0 });
-    });
+    return this.send(asked, () => this.model.requestTarget, [maxAppFrameBytes, 'the command line']);
   }
 
   /** The same for the error texts that one node has of this code. */
   askErrors(member: Member, kind: string, name: string): Observable<Outcome> {
     const node = member.id;
-    const refuse = (text: string): Observable<Outcome> =>
-      of({ outcome: 'refused', text, node, elapsedMs: 0 });
-    if (!isResponding(member)) return refuse('the node does not respond');
-    if (!member.status.keepsErrors) return refuse('upgrade the node');
+    if (!isResponding(member)) {
+      return of({ outcome: 'refused', text: 'the node does not respond', node, elapsedMs: 0 });
+    }
     const limit = [maxAppFrameBytes, 'the log'] as const;
     return this.send({ type: 'errors', node, kind, name }, () => member, limit);
   }

@@ -63,17 +63,15 @@ export class Brake {
     </button>`;
   }
 
-  /** An older node does not name the role. Its writers get the buttons, and a refusal. */
   private get isAllowed(): boolean {
-    const { sheet } = this.pager;
-    return sheet?.isAdmin ?? sheet?.canWrite === true;
+    return this.pager.sheet?.isAdmin === true;
   }
 
   private switchTo(type: 'hold' | 'resume'): void {
     if (type === 'resume' && !confirm('Resume? All work that is due begins at once.')) return;
     this.holdMessage = { text: '' };
     if (!this.isCancelling) this.cancelMessage = { text: '' };
-    this.requests.askBrake({ type }).subscribe((outcome) => {
+    this.requests.askApp({ type }).subscribe((outcome) => {
       if (outcome.outcome !== 'done') {
         const start = outcome.outcome === 'refused' ? `Can't ${type}: ` : '';
         this.holdMessage = { text: start + failureText(outcome), isFailure: true };
@@ -97,7 +95,7 @@ export class Brake {
       const progress = `Cancelling ${name}: ${countText(done)} of ${total}.`;
       this.cancelMessage = { text: `${progress} Keep this page open.` };
       const outcome = await firstValueFrom(
-        this.requests.askBrake({ type: 'cancelAll', name, after }),
+        this.requests.askApp({ type: 'cancelAll', name, after }),
       );
       done += outcome.cancelled?.count ?? 0;
       crons += outcome.cancelled?.crons ?? 0;

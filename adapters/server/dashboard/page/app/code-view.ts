@@ -69,10 +69,9 @@ export class CodeView {
     );
     const tasks = rows.filter(({ kind }) => kind === 'task');
     const others = rows.filter(({ kind }) => kind !== 'task' && kind !== 'trigger');
-    const gaps = model.ordered.flatMap((node) => {
-      if (!isResponding(node)) return `${node.id} does not respond, so its figures are missing.`;
-      return node.status.canBrowse ? [] : `${node.id} has no figures: upgrade it.`;
-    });
+    const gaps = model.ordered
+      .filter((node) => !isResponding(node))
+      .map(({ id }) => `${id} does not respond, so its figures are missing.`);
     const button = (period: Period): TemplateResult =>
       html`<button aria-pressed=${period === this.period} @click=${() => (this.period = period)}>
         ${periods[period]}

@@ -30,7 +30,7 @@ export class Pager {
   readonly refreshing$: Observable<Outcome> = this.delayMs$.pipe(
     switchMap((delayMs) =>
       timer(delayMs, refreshMs).pipe(
-        filter(() => this.model.canBrowse && document.visibilityState === 'visible'),
+        filter(() => this.model.isApp && document.visibilityState === 'visible'),
         exhaustMap(() =>
           this.requests.askApp({
             type: 'browse',

@@ -7,8 +7,7 @@ import type { ErrorsDialog } from './errors-dialog.js';
 import { countText } from './parts.js';
 
 const phases: Record<TriggerStatus['phase'], string> = {
-  waiting:
-    'Waiting: it begins when the leader has it, and all members have confirmed their support.',
+  waiting: 'Waiting: it begins when the leader has it.',
   passing: 'Passing over the stored records.',
   active: 'Active.',
   absent: 'Absent: deploy it again, or confirm its removal with rxraft dismiss.',

@@ -47,7 +47,7 @@ export class AppViews {
 
   /** One of these views has the place of the cluster's. */
   get isShown(): boolean {
-    return this.model.canBrowse && this.tab !== 'Cluster';
+    return this.model.isApp && this.tab !== 'Cluster';
   }
 
   get template(): TemplateResult {
@@ -57,7 +57,7 @@ export class AppViews {
       </div>
       ${this.brake.template}
       ${this.isShown ? html`<main class="app">${this.view()}</main>` : nothing}`;
-    return html`${this.model.canBrowse ? views : nothing} ${this.dialog.template}
+    return html`${this.model.isApp ? views : nothing} ${this.dialog.template}
     ${this.errors.template}`;
   }
 
