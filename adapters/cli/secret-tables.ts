@@ -7,11 +7,10 @@ import { printNote } from './past/flags.js';
 export class ExportedSecrets {
   private readonly exported = new Set<string>();
 
-  /** `secretTables` is null if the node is too old to name them. */
-  constructor(private readonly secretTables: readonly string[] | null) {}
+  constructor(private readonly secretTables: readonly string[]) {}
 
   add(table: string): void {
-    if (this.secretTables?.includes(table)) this.exported.add(table);
+    if (this.secretTables.includes(table)) this.exported.add(table);
   }
 
   /** For `--raw`, which exports the keys `TABLE/KEY`. */
@@ -21,11 +20,8 @@ export class ExportedSecrets {
   }
 
   warn(): void {
-    if (this.secretTables === null) {
-      printNote('Warning: the export may have secrets. The node is too old to name their tables.');
-    } else if (this.exported.size > 0) {
-      const names = [...this.exported].join(', ');
-      printNote(`Warning: keep this export private, because it has secret tables: ${names}.`);
-    }
+    if (this.exported.size === 0) return;
+    const names = [...this.exported].join(', ');
+    printNote(`Warning: keep this export private, because it has secret tables: ${names}.`);
   }
 }

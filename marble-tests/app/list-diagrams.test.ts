@@ -28,8 +28,7 @@ type List = Pick<Selection<z.infer<typeof Letter>>, 'page'>;
 const shelves = ['abcdef', 'klmnop', 'uvwxyz', 'q', 'r'];
 const byShelf: Select = (db, choice) => db.letters.byShelf(choice);
 
-/** `isOld`: its pages are those of release 0.4. */
-function library(select: Select, isOld = false) {
+function library(select: Select) {
   return app({
     fill: command(({ db }) =>
       shelves.forEach((letters, at) => {
@@ -43,16 +42,15 @@ function library(select: Select, isOld = false) {
     choose: command(z.string(), ({ db }, choice) => db.choice.set('', choice)),
     list: query(({ db, page }) => {
       const { items, hasMore, cursors } = select(db, db.choice.get('') ?? '1').page(page);
-      const { end, count, splits } = cursors;
       const letters = items.map(([, { letter }]) => letter);
-      return { items: letters, hasMore, cursors: isOld ? { end, count, splits } : cursors };
+      return { items: letters, hasMore, cursors };
     }),
   });
 }
 
 /** The list is read on node b, in pages of two letters. */
-function start(select = byShelf, isOld = false) {
-  const cluster = new AppCluster(library(select, isOld));
+function start(select = byShelf) {
+  const cluster = new AppCluster(library(select));
   const { fill, choose } = cluster.connect('bob', ['a']).command;
   void fill();
   const api = cluster.connect('ann', ['b']);
@@ -137,17 +135,6 @@ it(
     act('--m---', list.more);
     act('---k-a', choose);
     see('-abc-b', settled(list), { ...first, c: 'lmn' });
-  }),
-);
-
-it(
-  'a list keeps its pages between nodes of release 0.4 and newer ones',
-  timeline(10_000, ({ act, run, see }) => {
-    const { cluster, list } = start(byShelf, true);
-    act('-m----m', list.more);
-    run('--!^---', cluster, 'b', library(byShelf));
-    run('----!^-', cluster, 'b');
-    see('ab----c', settled(list), { ...first, c: 'klmnop' });
   }),
 );
 

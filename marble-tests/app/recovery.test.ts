@@ -1,11 +1,11 @@
-/** Refusals on real sockets, and from nodes of earlier releases. */
+/** Refusals on real sockets. */
 import { firstValueFrom, map } from 'rxjs';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { apiOf, pageTargetOf } from '../../adapters/app/client/api.js';
 import { preload, Refused, withRefusals } from '../../adapters/app/client/connect.js';
-import { seen } from './slow-link.js';
+import { LinkedCluster, seen } from './slow-link.js';
 import type { tracker } from './tracker.js';
-import { started } from './tracker.js';
+import { app, groups, presence, started } from './tracker.js';
 
 /** The page of `login.name`, who is banned at first. */
 async function refusedPage() {
@@ -16,7 +16,7 @@ async function refusedPage() {
   const all$ = withRefusals(cards.all)().pipe(
     map((value) => (value instanceof Refused ? value.code : value)),
   );
-  return { cluster, setRole, login, cards, all$ };
+  return { cluster, setRole, login, all$ };
 }
 
 it('a refusal follows the user of each connection, and that user’s rights', async () => {
@@ -32,21 +32,20 @@ it('a refusal follows the user of each connection, and that user’s rights', as
   expect(all).toEqual(['forbidden', [], 'forbidden', []]);
 });
 
-it('a further subscriber asks again if an older node has ended the subscription', async () => {
-  const { cluster, setRole, cards, all$ } = await refusedPage();
-  const all = seen(all$);
-  await cluster.until(() => all.length === 1);
-  const sessions = cluster.sessionsOf('b');
-  const open = vi.spyOn(sessions, 'open');
-  onTestFinished(() => open.mockRestore());
-  await cluster.settle(cluster.node('a').disconnect({ name: 'eve' }));
+it('a further subscriber asks again for a presence that its own function has refused', async () => {
+  const seat = presence('viewers', ({ db, user }) => {
+    if (db.roles.get(user.name) === undefined) throw new Refused('unknown');
+    return { name: user.name, at: 0 };
+  });
+  const cluster = new LinkedCluster(app({ ...groups, seat }));
+  const { query } = cluster.connect({ name: 'eve' }, ['b']);
+  const first = seen(withRefusals(query.seat)());
+  await cluster.until(() => first.length === 1);
+  await cluster.settle(cluster.node('a').command.setRole(['eve', 'reader']));
   await cluster.pass(500);
-  const [opened] = open.mock.results;
-  if (opened?.type === 'return') opened.value?.session.subscriptions.close();
-  await setRole('eve', 'reader');
-  expect(all).toEqual(['forbidden']);
-  expect(await cluster.settle(firstValueFrom(cards.all()))).toEqual([]);
-  expect(all).toEqual(['forbidden', []]);
+  expect(first).toEqual([expect.any(Refused)]);
+  const key = await cluster.settle(firstValueFrom(query.seat()));
+  expect(first).toEqual([expect.any(Refused), key]);
 });
 
 it('preload waits for a node, although the page has a value', async () => {

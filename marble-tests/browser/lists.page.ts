@@ -16,7 +16,7 @@ function pageOf(text: string, { size, after, until }: PageRequest): Page<string>
   return {
     items,
     hasMore,
-    cursors: { end: hasMore ? `${stop}` : null, count: items.length, splits: [] },
+    cursors: { end: hasMore ? `${stop}` : null, count: items.length, splits: [], list: '' },
   };
 }
 

@@ -43,12 +43,6 @@ export async function encodings(): Promise<Record<string, string>> {
     'snapshot of a store': await inlined(
       new ReplicatedState(keyValueMachine(upgradedStore())).snapshot(),
     ),
-    'call of an app': encodeBatch({
-      user: value,
-      isTrusted: false,
-      seen: null,
-      calls: [{ ...call, isRepeated: null }],
-    }),
     'calls of a command stream': encodeBatch({
       user: value,
       isTrusted: false,

@@ -33,7 +33,7 @@ import { ImportPart } from './import-part.js';
 /** The name of the call. Its input is a list of edits. */
 export const editCall = '$edit';
 
-/** Its input is an `Import` with `edits`. An older leader would ignore those fields in `$edit`. */
+/** Its input is an `Import` with `edits`. */
 export const importCall = '$import';
 
 /** With the earlier calls of a batch, they still fit a transaction. */
@@ -42,7 +42,7 @@ export const maxEdits = { count: 500, bytes: 256 << 10 };
 export interface EditOptions {
   /** Only if the record still has this revision. 0: only if there is no record. */
   readonly ifRevision?: number | undefined;
-  /** With `ifRevision: 0`: an existing record is no error. A leader of 0.4 still refuses it. */
+  /** With `ifRevision: 0`: an existing record is no error. */
   readonly skipsExisting?: boolean | undefined;
   /** Stores fields that the schema does not know. Default: only those that are stored already. */
   readonly keepsUnknown?: boolean | undefined;
@@ -63,7 +63,7 @@ export interface Edited {
   readonly count: number;
   /** The positions of those among them that have left an existing record alone. */
   readonly skipped?: readonly number[] | undefined;
-  /** The positions of the skipped edits that differ from their records. 0.5 does not send it. */
+  /** The positions of the skipped edits that differ from their records. */
   readonly different?: readonly number[] | undefined;
   /** Only for an import with `skipsExisting`: the edits among them that were refused. */
   readonly refused?: readonly Refusal[] | undefined;

@@ -19,8 +19,6 @@ export const adminCodes = {
   doubling: 'rxraft/doubling',
   /** The schema would drop a field. */
   unknownField: 'rxraft/unknown-field',
-  /** The leader runs a release without these operations. */
-  oldLeader: 'rxraft/old-leader',
 } as const;
 
 export const keepUnknownHint = '. --keep-unknown stores unknown fields';

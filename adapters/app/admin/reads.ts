@@ -33,7 +33,7 @@ export interface TableSummary {
   /** The table is secret, and the operator is no admin. */
   readonly isLocked?: true;
   readonly lastMigration?: string;
-  /** After this revision, all its records have passed `lastMigration`. 0.7 does not send it. */
+  /** After this revision, all its records have passed `lastMigration`. */
   readonly migratedAt?: number;
   /** A presence keeps records in it. */
   readonly hasPresence?: true;

@@ -4,7 +4,6 @@ import { errorMessage } from '../../errors.js';
 import { maxJsonBytes, parseJson } from '../../key-value/index.js';
 import type { Identity, Reply, Route, ServerEvent } from '../../server/index.js';
 import { jsonReply } from '../../server/index.js';
-import { timersTable } from '../data/layout.js';
 import { AppError, codes } from '../wire/errors.js';
 import type { Cancelled } from '../leader/cancel-all.js';
 import type { Dismissal } from '../leader/trigger-entries.js';
@@ -26,13 +25,7 @@ const flag = v.optional(v.boolean());
 const target = { ...place, ifRevision: v.optional(count), keepsUnknown: flag };
 export const edit = v.variant('type', [
   v.strictObject({ type: v.literal('set'), ...target, record: v.string(), skipsExisting: flag }),
-  v.strictObject({ type: v.picklist(['delete', 'retry', 'cancel']), ...target }),
-  // In another table, an older leader would take it for a delete.
-  v.strictObject({
-    type: v.literal('skip'),
-    ...target,
-    table: v.pipe(v.string(), v.value(timersTable)),
-  }),
+  v.strictObject({ type: v.picklist(['delete', 'retry', 'cancel', 'skip']), ...target }),
 ]);
 
 const edits = v.pipe(v.array(edit), v.nonEmpty());

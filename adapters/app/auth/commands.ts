@@ -35,13 +35,13 @@ export function commandsOf(models: Models): Procedures {
   const turns = new TurnQueue();
   const upkeep = (command: Procedure): Procedure => ({ ...command, ignoresHold: true });
   return {
-    'auth.write': internal(operationSchema, (context, operation): Written | string => {
+    'auth.write': internal(operationSchema, (context, operation): Written => {
       try {
         return run(context, models, (writer) => {
           const result = complete(apply(writer, operation));
           // JSON would turn dates into text.
           const encoded = Buffer.from(plainValues.encode(result)).toString('base64');
-          return operation.listsWaiting ? { encoded, waiting: writer.waiting } : encoded;
+          return { encoded, waiting: writer.waiting };
         });
       } catch (error) {
         throw triggerOf(error) === undefined ? error : marked(error);

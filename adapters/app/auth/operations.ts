@@ -15,8 +15,6 @@ export interface Operation extends Search {
   readonly increment?: Readonly<Record<string, number>> | undefined;
   /** Set within Better Auth's requests. A script may fill the tables in any order. */
   readonly checksReferences?: boolean | undefined;
-  /** Asks `auth.write` for a `Written`. Nodes of 0.5 neither ask for one nor answer with one. */
-  readonly listsWaiting?: boolean | undefined;
 }
 
 /** A number for `count`, and for a write without a `limit`. Otherwise the records. */
@@ -32,7 +30,6 @@ export const operationSchema: v.GenericSchema<Operation> = v.object({
   set: v.optional(v.record(v.string(), v.unknown())),
   increment: v.optional(v.record(v.string(), v.pipe(v.number(), v.finite()))),
   checksReferences: v.optional(v.boolean()),
-  listsWaiting: v.optional(v.boolean()),
 });
 
 export type RecordId = readonly [model: string, id: string];

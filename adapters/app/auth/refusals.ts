@@ -1,7 +1,7 @@
 /**
  * Carries the refusal of a trigger from the leader to the visitor. A trigger may use any code, also
- * one with which the login reports a conflict. So the leader marks the message, which nodes of all
- * releases pass on, and the node that has asked removes that mark.
+ * one with which the login reports a conflict. So the leader marks the message, and the node
+ * that has asked removes that mark.
  *
  * A table's refusal of the trigger's write, such as `duplicate`, is answered in the same way.
  * An OAuth callback redirects to its error page with the code.

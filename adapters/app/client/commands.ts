@@ -32,8 +32,6 @@ interface Command {
 }
 
 const maxPending = 10_000;
-/** For nodes that do not name their limit. */
-const defaultWindow = 256;
 /** Covers the queue of the leader, and the way of an answer. */
 const maxReserveMs = 1500;
 const pauseMs = { minimum: 25, maximum: 500 };
@@ -63,7 +61,7 @@ export class Commands {
 
   constructor(
     private readonly settings: ClientSettings,
-    private readonly connection: Pick<Connection, 'send' | 'reconnect'>,
+    private readonly connection: Pick<Connection, 'send'>,
     private readonly screen: Screen,
     private readonly onEnded: () => void,
   ) {}
@@ -134,8 +132,6 @@ export class Commands {
       this.isOverloaded ||= this.settings.now() >= (command.returnsAt ?? Infinity);
       if (!this.isPaused) this.onHeldUp(command, error);
       this.isPaused = true;
-      // A node that names no limit has no stream, and would run the later commands.
-      if (this.server && !this.server.pendingCommands) this.connection.reconnect(error.message);
     } else if (frame.revision === 0 && command.unanswered > 0 && !command.isCancelSent) {
       this.giveUp(command, error ?? new AppError(codes.full, 'the store is full'));
       this.isPaused = true;
@@ -214,7 +210,7 @@ export class Commands {
   private sendMore(): void {
     const { server, sent, unsent } = this;
     if (server === null || this.isPaused || unsent.size === 0) return;
-    const room = Math.min(this.window, server.pendingCommands ?? defaultWindow);
+    const room = Math.min(this.window, server.pendingCommands);
     for (const command of unsent) {
       if (sent.size >= room) return;
       // Timers stand still while the device sleeps.
@@ -273,7 +269,7 @@ export class Commands {
   }
 }
 
-/** With another id than the command, because an older node answers with an error. */
+/** The negative id tells the answer to `track` from the outcome of the command. */
 function trackTexts({ id, lane, onShown }: Command): string[] {
   return lane && onShown ? [JSON.stringify({ id: -id, type: 'track', ...lane })] : [];
 }

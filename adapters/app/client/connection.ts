@@ -46,7 +46,7 @@ export class Connection {
   private failures = 0;
   /** The checks that may find nothing new. It grows, because a slow link looks silent. */
   private patience = 1;
-  /** A node without `alive` frames, or a proxy that buffers, is silent during an upload. */
+  /** A proxy that buffers is silent during an upload. */
   private mayUpload = false;
 
   constructor(

@@ -5,7 +5,7 @@
  */
 import type { SchedulerLike, Subscriber, Subscription } from 'rxjs';
 import type { ErrorFields } from '../wire/errors.js';
-import { AppError, codes, errorOf, Refused } from '../wire/errors.js';
+import { AppError, errorOf, Refused } from '../wire/errors.js';
 import type { ClientFrame, Pong, ServerFrame, SubscribeFrame } from '../wire/frames.js';
 import { maxSubscribeBytes } from '../wire/frames.js';
 import { applyPatch } from '../wire/patch.js';
@@ -98,7 +98,7 @@ export class Queries {
       this.open(query);
     } else {
       this.joining.set(subscriber, { query, after: this.commands.newestId });
-      // An older node has ended the subscription with its refusal.
+      // The node does not renew the refusal of a presence's function, or of a query without room.
       if (query.value instanceof Refused) this.open(query);
       subscriber.add(
         this.scheduler.schedule(() => (this.isOffline ? this.showKnown() : this.sync())),
@@ -137,11 +137,7 @@ export class Queries {
 
   /** Ignores the frames of commands. */
   onFrame(frame: Exclude<ServerFrame, Pong>): void {
-    if (frame.id === syncId) {
-      if (frame.type !== 'error' || frame.error.code !== codes.invalid) return this.onSynced();
-      // A node without `sync` refuses an unknown query at the same moment.
-      return this.send({ id: syncId, type: 'subscribe', name: syncId });
-    }
+    if (frame.id === syncId) return this.onSynced();
     const query = this.byId.get(frame.id);
     if (query === undefined) return;
     if (frame.type === 'error') return this.onError(query, frame.error, frame.retry);

@@ -32,7 +32,7 @@ export interface MigrationProgress {
   readonly names: readonly string[];
   /** The last of them continues at this key. Null: it is complete. */
   readonly next: string | null;
-  /** Of the last of them, until its end is logged. An older leader drops it at its next batch. */
+  /** Of the last of them, until its end is logged. The stored progress may lack it. */
   readonly tally?: MigrationTally | undefined;
   /** Of the last batch. */
   readonly failure?: MigrationFailure;

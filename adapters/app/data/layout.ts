@@ -24,8 +24,6 @@ export const ownKeys = {
   /** The term of the leader, while it has announced slow work. */
   longPatience: '$announced',
   shortPatience: '$queries',
-  /** Older leaders store their term here during slow tasks. */
-  taskPatience: '$tasks',
   /** The last terms whose leaders have stopped or handed over in good order. */
   orderlyEnds: '$orderly',
   /** For each command or timer: the leaders that were lost during it. */

@@ -92,7 +92,7 @@ function keyAt(list: List, cursor: string): Key {
   throw new AppError(codes.invalid, 'the cursor is not of this list: begin at its first page');
 }
 
-/** It is not a part of each cursor, so that nodes of all releases accept the same cursors. */
+/** It is not a part of each cursor, because nodes of 0.8 must accept the same cursors. */
 function idOf(list: List): string {
   return crc32(toBytes(tagOf(list) + list.identity)).toString(36);
 }

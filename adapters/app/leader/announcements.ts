@@ -19,7 +19,7 @@ export type Patience = 'short' | 'long';
 export function patienceMsFor({ state, runLimit }: Runtime, term: number): number {
   const hasTerm = (key: Key): boolean =>
     state.tryRead((keys) => decodeRecord(keys.get(key))) === term;
-  if (hasTerm(ownKeys.longPatience) || hasTerm(ownKeys.taskPatience)) return runLimit.patienceMs;
+  if (hasTerm(ownKeys.longPatience)) return runLimit.patienceMs;
   return hasTerm(ownKeys.shortPatience) ? patienceTimes.shortMs : 0;
 }
 

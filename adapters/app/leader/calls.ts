@@ -1,8 +1,7 @@
 /**
  * The commands of one client on their way to the leader, and their outcomes. Neither is logged.
  *
- * The leader answers the first calls of a batch, at least one. A batch begins like the single call
- * of 0.3, so a leader of that release answers exactly one.
+ * The leader answers the first calls of a batch, at least one.
  */
 import { DecodeError, packTemporary, unpack, unpackList } from '../../codec/message-pack.js';
 import { isCount } from '../../replica/index.js';
@@ -24,8 +23,8 @@ export interface Call {
 export interface Batch {
   readonly user: Uint8Array;
   readonly isTrusted: boolean;
-  /** The revision that the page knew when it sent them, or 0. Null: from a node of 0.3. */
-  readonly seen: number | null;
+  /** The revision that the page knew when it sent them, or 0. */
+  readonly seen: number;
   readonly calls: readonly Call[];
 }
 
@@ -57,21 +56,22 @@ export function isOfProgram({ user, isTrusted }: Pick<Batch, 'user' | 'isTrusted
   return isTrusted && user[0] === encodedNull[0];
 }
 
+/** `user` and `isTrusted` follow the name and input of the first call, and `seen` is last. */
 export function encodeBatch({ user, isTrusted, seen, calls }: Batch): Uint8Array {
   const fields: unknown[] = [];
   for (const { name, input, owner, requestId, sequence, isRepeated } of calls) {
     fields.push(name, input, owner, requestId, sequence, isRepeated);
   }
   fields.splice(2, 0, user, isTrusted);
-  return encodeList(seen === null ? fields.slice(0, 7) : [...fields, seen]);
+  return encodeList([...fields, seen]);
 }
 
 /** Throws a DecodeError. The batch aliases the bytes. */
 export function decodeBatch(bytes: Uint8Array): Batch {
   const fields = [...unpackList(bytes, listLimits)];
   const [user, isTrusted] = fields.splice(2, 2);
-  const seen = fields.length > 5 ? fields.pop() : null;
-  if (!(user instanceof Uint8Array) || !(seen === null || isCount(seen))) throw invalid('call');
+  const seen = fields.pop();
+  if (!(user instanceof Uint8Array) || !isCount(seen)) throw invalid('call');
   const calls: Call[] = [];
   for (let at = 0; at < fields.length; at += 6) calls.push(callOf(fields.slice(at, at + 6)));
   return { user, isTrusted: isTrusted === true, seen, calls };

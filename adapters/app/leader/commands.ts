@@ -88,8 +88,7 @@ export class Commands {
       receiver.resolve(encodeOutcomes(all));
     };
     const reject = (error: unknown): void => {
-      // A node without batches would not repeat the call. After a rejection, the forwarding does.
-      if (!isUnavailable(error) || batch.seen === null) return receiver.reject(error);
+      if (!isUnavailable(error)) return receiver.reject(error);
       receiver.resolve(encodeOutcomes([{ answer: this.heldAnswer(batch, error), revision: 0 }]));
     };
     const since = this.scheduler.now();
@@ -114,8 +113,7 @@ export class Commands {
   /** Throws if the first call has to be sent again. */
   private runBatch(draft: Draft, batch: Batch, queued: Queued): Ran {
     queued.turns += 1;
-    // A node without batches would not send it again.
-    if (batch.seen !== null && this.mustReturn(queued)) throw overloaded;
+    if (this.mustReturn(queued)) throw overloaded;
     if (batch.seen && isOutdated(draft, batch.seen)) {
       throw new AppError(codes.unavailable, 'the command was under way for too long');
     }

@@ -18,7 +18,7 @@ export interface JsonSchema {
   readonly $ref?: string;
   /** Only at the root: the fields that have a value in the table's option `defaults`. */
   readonly tableDefaults?: readonly string[];
-  /** Only at the root: the fields that the schema has missed in an empty record. 0.7 lacks it. */
+  /** Only at the root: the fields that the schema has missed in an empty record. */
   readonly neededFields?: readonly string[];
 }
 

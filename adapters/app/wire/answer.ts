@@ -19,7 +19,7 @@ const heads = {
 
 /**
  * The fields of its frame, each with a comma after it. Nodes also store and exchange the outcome of
- * a command as this text, so that leaders of all releases can repeat it.
+ * a command as this text, so its form must not change.
  */
 export function encodeAnswer(answer: Answer): string {
   if (answer.type === 'error') return `${heads.error}${JSON.stringify(answer.error)},`;

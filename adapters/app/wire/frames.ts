@@ -53,7 +53,7 @@ export interface SubscribeFrame extends Named {
   /** The connections that have closed while it was `running`. At two, the node refuses it. */
   readonly crashes?: number | undefined;
   readonly page?: PageRequest | undefined;
-  /** It stays open after the `error` of a `Refused`. Nodes before 0.5 ignore this. */
+  /** It stays open after the `error` of a `Refused`. */
   readonly recovers?: boolean | undefined;
 }
 
@@ -75,7 +75,7 @@ export interface TrackFrame extends Readonly<Lane> {
 
 /**
  * The first frame of `connect`. It ends the earlier connections of its page on this node, and asks
- * for `alive` frames, and for long frames in parts. An older node answers with an error.
+ * for `alive` frames, and for long frames in parts.
  */
 export interface HelloFrame {
   readonly id: FrameId;
@@ -127,7 +127,7 @@ export type ServerFrame = {
         readonly type: 'pong';
         readonly user: number;
         readonly frameBytes: number;
-        readonly pendingCommands?: number;
+        readonly pendingCommands: number;
         /** It changes with each restore. A new cluster has none for a moment. */
         readonly history?: string;
       }

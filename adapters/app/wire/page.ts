@@ -16,7 +16,7 @@ export interface Page<Item> {
   hasMore: boolean;
   /**
    * For `paged`. `count`: the records up to `end`. `splits`: where to cut a large page. `list`
-   * changes when the query selects another list. Older nodes leave it out.
+   * changes when the query selects another list.
    */
-  cursors: { end: string | null; count: number; splits: string[]; list?: string };
+  cursors: { end: string | null; count: number; splits: string[]; list: string };
 }

@@ -140,8 +140,6 @@ export const migrationTimes = {
 };
 
 export const triggerTimes = {
-  /** The leader asks for the releases this often, and its first writes wait at most as long. */
-  askMs: 500,
   /** A leader that lacks a trigger writes nothing for this time, in which its rank can fall. */
   handOverMs: 3 * second,
   /** The pause of a pass after a failure, which doubles. An aborted run has blocked the node. */

@@ -50,11 +50,7 @@ export async function withReader<T>(flags: ReaderFlags, work: Work<T>): Promise<
   });
 }
 
-async function liveSecretTables({
-  raw,
-  hex,
-  ...flags
-}: ReaderFlags): Promise<readonly string[] | null> {
+async function liveSecretTables({ raw, hex, ...flags }: ReaderFlags): Promise<readonly string[]> {
   return (raw ?? hex) && (await isApp(flags)) ? liveRecords(flags).secretTables() : [];
 }
 

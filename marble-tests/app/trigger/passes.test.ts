@@ -3,6 +3,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { triggerState } from '../../../adapters/app/index.js';
 import * as chain from '../../../adapters/app/data/chain.js';
 import { TriggerRegistry } from '../../../adapters/app/data/triggers.js';
+import { numberBytes, writeNumber } from '../../../adapters/store/index.js';
 import { app, query, revenue, Shop, trigger, version } from './shop.js';
 
 const existing = { existing: true };
@@ -158,19 +159,39 @@ it('has missed changes when a default gets another value, but not when one is ad
   expect(seen).toEqual([false, false, false, true]);
 });
 
-it('tells a live query at once when a leader of an older release writes', async () => {
+it('has missed changes after a stored transaction without the mark, also after a restart', async () => {
   const missed = query.internal(({ db }) => triggerState(db, revenue).hasMissed);
+  const program = app({ ...version().procedures, revenue, missed });
   const shop = new Shop();
-  const node = await shop.deploy(app({ ...version().procedures, revenue, missed }));
+  const node = await shop.deploy(program);
   await shop.fill(1);
   const seen: unknown[] = [];
   node.query.missed().subscribe((each) => seen.push(each));
   await shop.pass(100);
-  const { linkOf } = chain;
+  const link = new Uint8Array(2 * numberBytes);
+  writeNumber(link, 0, 7);
+  writeNumber(link, numberBytes, 1);
   onTestFinished(() => void vi.restoreAllMocks());
-  vi.spyOn(chain, 'linkOf').mockImplementation((id, count) => linkOf(id, count, false));
-  vi.spyOn(TriggerRegistry.prototype, 'isOutdated', 'get').mockReturnValue(false);
+  vi.spyOn(chain, 'linkOf').mockReturnValueOnce(link);
+  // The unmarked transaction stays the last one until the restart.
+  const isOutdated = vi.spyOn(TriggerRegistry.prototype, 'isOutdated', 'get');
+  isOutdated.mockReturnValue(false);
   await shop.fill(2);
   await shop.pass(100);
   expect(seen).toEqual([false, true]);
+  await shop.settle(Promise.all(shop.ids.map((id) => shop.node(id).stop())));
+  isOutdated.mockRestore();
+  for (const id of shop.ids) shop.start(id, program);
+  await shop.fill(3);
+  expect(await shop.run(({ db }) => triggerState(db, revenue).hasMissed)).toBe(true);
+});
+
+it('sees the command that waits for the first leader with the trigger', async () => {
+  const shop = await new Shop().fill(1);
+  await shop.deploy(version({ later: trigger('orders', revenue.run) }));
+  const total = await shop.run(({ db }) => {
+    db.orders.set('first', { cents: 5 });
+    return db.totals.get('all');
+  });
+  expect(total).toBe(5);
 });

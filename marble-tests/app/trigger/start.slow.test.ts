@@ -1,4 +1,4 @@
-/** A leader on a real port asks the other members for their releases before a trigger begins. */
+/** A trigger begins on real ports. */
 import { noop } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';

@@ -35,21 +35,6 @@ it('goes on after a record whose unique value a later one has taken, and names b
   expect(await records()).toEqual({ b: { n: 2 }, z: { n: 1 } });
 });
 
-it('stops at a leader that does not know the option', async () => {
-  const { load, records, client } = await openApp({ rows: table(z.number()) });
-  await load(lines('record', 1, 'b'));
-  const ask = client.ask.bind(client);
-  vi.spyOn(client, 'ask').mockImplementation((request) => {
-    if (request.type !== 'import') return ask(request);
-    const edits = request.edits.map((edit) => ({ ...edit, skipsExisting: undefined }));
-    return ask({ ...request, edits });
-  });
-  await expect(load(lines('record', 2, 'abc'), { isMissingOnly })).rejects.toThrow(
-    /^line 2: .*upgrade/,
-  );
-  expect(await records()).toEqual({ a: 2, b: 1 });
-});
-
 it('leaves the keys of a store, also large ones, and one that is written meanwhile', async () => {
   const [a = ''] = await freeAddresses(1);
   const node = keyValueNode({ id: 'a', nodes: { a }, folder: newFolder(), timeoutMs: 20_000 });

@@ -200,19 +200,6 @@ it('stops when the store is full', async () => {
   );
 });
 
-it('saves all existing lines if the leader does not compare them', async () => {
-  const { load, client, restFile, rest } = await start();
-  await load(line('wallets/a', 1));
-  const ask = client.ask.bind(client);
-  vi.spyOn(client, 'ask').mockImplementation(async (request) => ({
-    ...((await ask(request)) as object),
-    different: undefined,
-  }));
-  const said = await load(line('wallets/a', 2) + line('wallets/b', 2), { restFile });
-  expect(said).toMatch(/^Warning: an older rxraft has not compared 1 line /);
-  expect(rest()).toBe(line('wallets/a', 2));
-});
-
 it('saves plain rows with their header, for the same options', async () => {
   const { node, load, restFile, rest } = await start();
   const options = { table: 'customers', rows: { key: 'id' }, restFile };
