@@ -12,7 +12,7 @@
 
 // The operator, the loop that connects it with its adapters, and selectors for its actions.
 export { raft } from './raft.js';
-export { adapterOf, loop, type Adapters, type AdapterName } from './loop.js';
+export { loop, type Adapters } from './loop.js';
 export {
   ofType,
   selectCommitIndex,
@@ -52,7 +52,6 @@ export type {
 // Configuration and errors.
 export {
   ConfigError,
-  defaultLimits,
   type Limits,
   type Unload,
   type Priority,
@@ -68,7 +67,6 @@ export { Node, type CommitStatus, type LogView, type Progress } from './node.js'
 export {
   comparePositions,
   origin,
-  samePosition,
   type LogIndex,
   type LogPosition,
   type NodeGeneration,
@@ -77,8 +75,6 @@ export {
 } from './position.js';
 export {
   clusterOf,
-  validateConfig,
-  validateNodeId,
   isJointConsensus,
   isMember,
   isVoter,

@@ -19,11 +19,11 @@ export interface ClockOptions {
   /**
    * A follower or candidate gets `minimumElapsed` after `minimum`, and `timedOut` after up to
    * `jitter` more, chosen at random each time. Split votes are rare if the jitter is many times
-   * what a message and a write to disk take. Milliseconds. Default 400 and 400. `clock` also takes
-   * one number for both, and its default heartbeat is then 3/16 of that number. Keep that
-   * heartbeat below the minimum of the other nodes, also while you change one node after the other.
+   * what a message and a write to disk take. Milliseconds. Default 400 and 400. With one number
+   * for both, the default heartbeat is 3/16 of that number. Keep that heartbeat below the minimum
+   * of the other nodes, also while you change one node after the other.
    */
-  readonly electionTimeoutMs?: { readonly minimum: number; readonly jitter: number };
+  readonly electionTimeoutMs?: ElectionTimeout;
   /**
    * A leader gets `timedOut`, and sends heartbeats, after this time. It must be below the minimum
    * election timeout. A leader steps down after `maxHeartbeatsWithoutQuorum` heartbeats without an
@@ -41,17 +41,13 @@ export interface ClockOptions {
   readonly onLateness?: (latenessMs: number) => void;
 }
 
-/** The minimum and the jitter, or one number for both. */
-export type ElectionTimeout = number | NonNullable<ClockOptions['electionTimeoutMs']>;
+export interface ElectionTimes {
+  readonly minimum: number;
+  readonly jitter: number;
+}
 
-/**
- * In a call, `Ms` is `number`. In `Parameters<typeof clock>` it is unknown, so that type has only
- * the object form, whose fields programs read.
- */
-type ClockArgument<Ms> = Omit<ClockOptions, 'electionTimeoutMs'> & {
-  readonly electionTimeoutMs?:
-    Exclude<ElectionTimeout, number> | (Ms extends number ? number : never);
-};
+/** The minimum and the jitter, or one number for both. */
+export type ElectionTimeout = number | ElectionTimes;
 
 export const defaultElectionTimeoutMs = 400;
 export const defaultHeartbeatMs = 75;
@@ -81,9 +77,7 @@ export const defaultHeartbeatMs = 75;
  * loop(core, { ...others, clock: slow }).subscribe();
  * ```
  */
-export function clock<Ms = number>(
-  options: ClockArgument<Ms> = {},
-): OperatorFunction<ClockAction, ClockInput> {
+export function clock(options: ClockOptions = {}): OperatorFunction<ClockAction, ClockInput> {
   const settings = settingsOf(options);
   const scheduler = options.scheduler ?? turnScheduler;
   const warning = warnOfPatience(() => {
@@ -238,7 +232,7 @@ class ElectionTimer {
 }
 
 /** Throws a ConfigError. */
-export function electionTimesOf(given?: ElectionTimeout): Exclude<ElectionTimeout, number> {
+export function electionTimesOf(given?: ElectionTimeout): ElectionTimes {
   const value = given ?? defaultElectionTimeoutMs;
   if (typeof value === 'object') {
     const { minimum, jitter } = value;
@@ -260,7 +254,7 @@ function checkDuration(field: string, ms: number): void {
   throw new ConfigError(field, `must be milliseconds above 0 and below 2^31, not ${ms}`);
 }
 
-function settingsOf(options: ClockArgument<number>): Settings {
+function settingsOf(options: ClockOptions): Settings {
   const { minimum, jitter } = electionTimesOf(options.electionTimeoutMs);
   const scale =
     typeof options.electionTimeoutMs === 'number' ? minimum / defaultElectionTimeoutMs : 1;

@@ -108,7 +108,7 @@ function headerOf(message: Message): readonly (string | number | boolean)[] {
     case 'preVoteReply':
       return [...common, message.round];
     case 'requestVoteCall': {
-      const { isTransfer = false, lastPosition } = message;
+      const { isTransfer, lastPosition } = message;
       return [...common, isTransfer, lastPosition.term, lastPosition.index];
     }
     case 'requestVoteReply':
@@ -116,7 +116,7 @@ function headerOf(message: Message): readonly (string | number | boolean)[] {
     case 'appendEntriesCall':
       return [...common, message.round, message.commitIndex];
     case 'appendEntriesReply': {
-      const { round, generation, priority = 1, refused, lastPosition } = message;
+      const { round, generation, priority, refused, lastPosition } = message;
       const { term: lastTerm, index } = lastPosition;
       return [...common, round, generation, priority, refused, lastTerm, index];
     }

@@ -9,7 +9,6 @@ import { startPolicyOf } from '../replica/start/custom-policy.js';
 import type { Returning } from '../state-machine/options.js';
 import type { CustomReplica, CustomReplicaOptions } from './options.js';
 import { startCustomReplica } from './start-custom.js';
-import type { ReplicaStreams } from './streams.js';
 import { withStreams } from './streams.js';
 
 export { ConfigError } from '../../lib/config.js';
@@ -29,7 +28,6 @@ export {
 export type { ChangeRefusalReason, Outcome } from '../errors.js';
 export type { CustomReplica, CustomReplicaOptions, Replica } from './options.js';
 export type { Action } from '../../lib/action.js';
-export type { ReplicaStreams } from './streams.js';
 export type { AppliedEvent } from '../state-machine/applied-events.js';
 export { fromRedux } from './from-redux.js';
 export type { PreviousReducer, VersionedReducer } from './state/versions.js';
@@ -65,8 +63,7 @@ export function customReplica<
 >(
   options: CustomReplicaOptions<State, Command, Result | Returned['result']> &
     Returning<State, Command, Returned>,
-): CustomReplica<State, Command, Result | Returned['result']> &
-  ReplicaStreams<State, Command, Result | Returned['result']> {
+): CustomReplica<State, Command, Result | Returned['result']> {
   if (options.streams !== undefined && !('accepted$' in Object(options.streams))) {
     throw new ConfigError('streams', 'it must be network.streams of a channelNetwork');
   }

@@ -9,7 +9,7 @@ import type { ReducerMachine } from './machine.js';
 import { validateRequestId } from '../replica/requests/command-log.js';
 import { purposeIn } from '../replica/requests/purpose.js';
 import { handleOf } from '../replica/handle.js';
-import type { DispatchOptions, Replica } from './options.js';
+import type { DispatchOptions, Replica, StreamName } from './options.js';
 import { selectFrom } from './select.js';
 
 const notLoaded = Symbol('not loaded');
@@ -20,7 +20,7 @@ const notLoaded = Symbol('not loaded');
 export function replicaOn<State, Command, Result>(
   started: StartedNode,
   machine: ReducerMachine<State, Command, Result>,
-): Replica<State, Command, Result> {
+): Omit<Replica<State, Command, Result>, StreamName> {
   const { node } = started;
   const { status$, applied$, loaded$ } = node.tracker;
   const { id } = node.options;

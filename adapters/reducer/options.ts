@@ -1,5 +1,6 @@
 /** The interface of a replica, and its options. */
 import type { Observable } from 'rxjs';
+import type { Action } from '../../lib/action.js';
 import type { NodeId } from '../../lib/position.js';
 import type { PeerStreams } from '../network/channel/streams.js';
 import type { NodeHandle } from '../replica/handle.js';
@@ -10,6 +11,7 @@ import type {
   NodeOptions,
   ReadOptions,
 } from '../replica/options.js';
+import type { AppliedEvent } from '../state-machine/applied-events.js';
 import type { Store } from '../storage/store.js';
 import type { ReplicaCodecs } from './codecs.js';
 import type { Select } from './select.js';
@@ -73,7 +75,60 @@ export interface Replica<State, Command, Result> extends NodeHandle {
   readonly dispatch$: (command: Command, options?: DispatchOptions) => Observable<Result>;
   /** A part of the state, from any node. Rejects with a RequestError; a retry is always safe. */
   readonly read: <Part>(selector: (state: State) => Part, options?: ReadOptions) => Promise<Part>;
+  /**
+   * Each command that this node applies, in order, with its result or with what the reducer threw.
+   * A command that was retried, or repeated with its `requestId`, appears once. The commands follow
+   * the `state$` that has them. Without a subscriber, nothing is kept.
+   *
+   *     applied          -a---bc---S---d-|      S: a snapshot of the leader
+   *     state$           -a---c----s---d-|
+   *     applied$           ^m-(bc)-m---d-|      m: a marker with the state
+   *
+   * Each subscription begins with a marker, once the node has loaded and checked its stored log. A
+   * marker also stands for a leader's snapshot, for the activation of a new `version`, and for a
+   * command that this node's codecs can't decode. Until a version is active, the commands and
+   * results are those of `previous`. The stream ends as `state$` does.
+   *
+   * @example
+   * ```ts
+   * import type { Replica } from 'rxraft/replica';
+   *
+   * declare const counter: Replica<number, number, number>; // what replica(…) returns
+   *
+   * counter.applied$.subscribe((event) => {
+   *   if ('isSnapshot' in event) console.log(`the sum is ${event.state}`);
+   *   else if ('error' in event) console.error(`${event.command} has failed`, event.error);
+   *   else console.log(`added ${event.command}, which makes ${event.result}`);
+   * });
+   * ```
+   */
+  readonly applied$: Observable<AppliedEvent<State, Command, Result>>;
+  /**
+   * The actions of this node's operator, for the selectors of `rxraft`. As with `shareNode`, a late
+   * subscriber first gets the current role, members and commit index. Subscribing neither starts
+   * nor stops the node, and the stream ends as `state$` does. Entries and snapshots are in the
+   * replica's own format, so use `applied$` for the commands.
+   *
+   *     action$                  -F--C--L---a--F-      F, C, L: roleChanged, a: apply
+   *     the same, subscribed later        L-a--F-
+   *
+   * @example
+   * ```ts
+   * import { selectStatus } from 'rxraft';
+   * import type { Replica } from 'rxraft/replica';
+   *
+   * declare const counter: Replica<number, number, number>; // what replica(…) returns
+   *
+   * counter.action$.pipe(selectStatus()).subscribe(({ lastIndex, peers }) => {
+   *   for (const peer of peers) console.log(`${peer.id} lags by ${lastIndex - peer.matchIndex}`);
+   * });
+   * ```
+   */
+  readonly action$: Observable<Action>;
 }
+
+/** What only `replica` and `customReplica` add to a node. A room has its own. */
+export type StreamName = 'applied$' | 'action$';
 
 export interface CustomReplica<State, Command, Result> extends Replica<State, Command, Result> {
   /** Answers other nodes and clients, over a transport of your own. */

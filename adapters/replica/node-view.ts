@@ -24,7 +24,7 @@ export interface NodeView<S = unknown> {
   /** Proposes items, and confirms reads. Both reject unless this node leads. */
   readonly log: Pick<
     StateMachine<unknown, LogItem, Uint8Array>,
-    'dispatch' | 'read' | 'requests' | 'appliedIndex'
+    'dispatch' | 'read' | 'requests' | 'appliedIndex' | 'appliedPosition'
   >;
   readonly stored: StoredIndexes;
   readonly lastPosition: () => LogPosition;

@@ -115,9 +115,9 @@ export interface Devices<S = Bytes> {
   /** The node closes it when it has stopped. */
   readonly store: ReplicaStore<S>;
   /**
-   * `channelNetwork` and `websocketNetwork` take the voters that the cluster began with; give them
-   * `initialVotersOf({ ...recovered, initialVoters })`. Otherwise a node of another cluster with
-   * the same name can connect, although its log is different.
+   * Give `channelNetwork` or `websocketNetwork` the `initialVoters` that the cluster began with.
+   * Otherwise a node of another cluster with the same name can connect, although its log is
+   * different.
    */
   readonly network: OperatorFunction<NetworkAction<Bytes, S>, NetworkInput<Bytes, S>>;
   readonly duties: readonly Duty<S>[];

@@ -1,9 +1,11 @@
 /** The timers and the waits of a node that follow from its option `electionTimeoutMs`. */
-import type { ClockOptions, ElectionTimeout } from '../clock/clock.js';
+import type { ElectionTimeout, ElectionTimes } from '../clock/clock.js';
 import { defaultElectionTimeoutMs, defaultHeartbeatMs, electionTimesOf } from '../clock/clock.js';
 import { maxDelayMs } from '../clock/turn-scheduler.js';
 
-export interface Timing extends Required<Pick<ClockOptions, 'electionTimeoutMs' | 'heartbeatMs'>> {
+export interface Timing {
+  readonly electionTimeoutMs: ElectionTimes;
+  readonly heartbeatMs: number;
   /** Lengthens a wait that suits the default election timeout in proportion. Never shortens it. */
   readonly scaled: (wait: number) => number;
 }

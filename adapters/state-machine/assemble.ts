@@ -11,7 +11,7 @@ import type { StateMachine } from './state-machine.js';
 
 export function stateMachineOf<State, Command, Result, Batch, Data>(
   settings: StateMachineSettings<State, Command, Result, Batch, Data>,
-): StateMachine<State, Command, Result, Batch, Data> {
+): Omit<StateMachine<State, Command, Result, Batch, Data>, 'applied$'> {
   const requests = new Requests(settings);
   const state$ = new BehaviorSubject(settings.initialState);
   const log = new AppliedLog(settings, requests, state$);

@@ -13,7 +13,7 @@ import { offerSealOf, seal, sealSaved, unseal } from '../codec/state-codec.js';
 import { copyState } from './copy-state.js';
 import { isObject, MutationWatch, sample, whole } from './mutation-watch.js';
 import type { StateMachineOptions, StateMachineSettings } from './options.js';
-import type { ObservedStateMachine } from './state-machine.js';
+import type { StateMachine } from './state-machine.js';
 import { observedMachineOf } from './with-applied.js';
 
 const changedInPlace =
@@ -37,7 +37,7 @@ const tooLargeToWatch =
 export function withSnapshotData<State, Command, Result, Batch, Data>(
   options: Pick<StateMachineOptions<State, Command, Result, Batch, Data>, 'save' | 'load'>,
   settings: StateMachineSettings<State, Command, Result, Batch, Data>,
-): ObservedStateMachine<State, Command, Result, Batch, Data> {
+): StateMachine<State, Command, Result, Batch, Data> {
   const store = storeOfSaveAndLoad<Data>(options.save, options.load);
   const { initialState } = settings;
   let search: { readonly found: ImmutableCollection | null } | undefined;
@@ -96,7 +96,7 @@ export function withSnapshotData<State, Command, Result, Batch, Data>(
 function withOwnData<State, Command, Result, Batch, Data>(
   settings: StateMachineSettings<State, Command, Result, Batch, Data>,
   immutable: () => ImmutableCollection | null,
-): ObservedStateMachine<State, Command, Result, Batch, Data> {
+): StateMachine<State, Command, Result, Batch, Data> {
   const watch = new MutationWatch();
   const record = (data: unknown): void => watch.onSnapshot(data, sample);
   const onSaved = (saved: Data | undefined): Data | undefined => {

@@ -143,16 +143,6 @@ export interface StateMachine<State, Command, Result, Batch = readonly Command[]
   readonly appliedPosition: LogPosition;
   /** Each change of `appliedIndex`, after `state$`. Completes when the node stops. */
   readonly appliedIndex$: Observable<LogIndex>;
-}
-
-/** What `stateMachine` returns. A `StateMachine` of your own needs no `applied$`. */
-export interface ObservedStateMachine<
-  State,
-  Command,
-  Result,
-  Batch = readonly Command[],
-  Data = State,
-> extends StateMachine<State, Command, Result, Batch, Data> {
   /**
    * Each command that this node applies, in order, with its result or with what the reducer threw.
    * The commands follow the `state$` that has them, and precede the result of `dispatch$`. A batch
@@ -168,9 +158,9 @@ export interface ObservedStateMachine<
    *
    * @example
    * ```ts
-   * import type { ObservedStateMachine } from 'rxraft/state-machine';
+   * import type { StateMachine } from 'rxraft/state-machine';
    *
-   * declare const counter: ObservedStateMachine<number, number, number>;
+   * declare const counter: StateMachine<number, number, number>;
    *
    * counter.applied$.subscribe((event) => {
    *   if ('isSnapshot' in event) console.log(`the sum is ${event.state}`);
@@ -225,7 +215,7 @@ export function stateMachine<
 >(
   options: StateMachineOptions<State, Command, Result | Returned['result'], Batch, Data> &
     Returning<State, Command, Returned>,
-): ObservedStateMachine<State, Command, Result | Returned['result'], Batch, Data> {
+): StateMachine<State, Command, Result | Returned['result'], Batch, Data> {
   const settings = stateMachineSettings<State, Command, Result | Returned['result'], Batch, Data>(
     options,
   );

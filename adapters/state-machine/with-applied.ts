@@ -3,14 +3,14 @@ import { AppliedEvents } from './applied-events.js';
 import { stateMachineOf } from './assemble.js';
 import type { StateMachineSettings } from './options.js';
 import { requireOutcome } from './options.js';
-import type { ObservedStateMachine } from './state-machine.js';
+import type { StateMachine } from './state-machine.js';
 
 /** A restart applies thousands of entries at once, and a result may be as large as the state. */
 const maxWaitingEvents = 1024;
 
 export function observedMachineOf<State, Command, Result, Batch, Data>(
   settings: StateMachineSettings<State, Command, Result, Batch, Data>,
-): ObservedStateMachine<State, Command, Result, Batch, Data> {
+): StateMachine<State, Command, Result, Batch, Data> {
   const events: AppliedEvents<State, Command, Result> = new AppliedEvents({
     position: () => machine.appliedPosition,
     state: () => machine.state,

@@ -12,24 +12,19 @@ import type { KeyValueCodecs } from '../key-value/typed-transactions.js';
 import { handleOf } from '../replica/handle.js';
 import { Store } from '../store/index.js';
 import type { Member, MemoryClusterOptions } from './memory-cluster.js';
-import type { ElectionTimeout } from '../clock/clock.js';
 import { MemoryCluster } from './memory-cluster.js';
 
-interface Options<Key, Value> extends MemoryClusterOptions, Partial<KeyValueCodecs<Key, Value>> {
+export interface KeyValueClusterOptions<Key, Value>
+  extends MemoryClusterOptions, Partial<KeyValueCodecs<Key, Value>> {
   /** Default: no limit. */
   readonly maxStateBytes?: number;
-}
-
-/** The constructor also takes one number as `electionTimeoutMs`. */
-export interface KeyValueClusterOptions<Key, Value> extends Options<Key, Value> {
-  readonly electionTimeoutMs?: Exclude<ElectionTimeout, number>;
 }
 
 /** Like `ReplicaCluster`. Each node has the methods of the store, and keys expire in its time. */
 export class KeyValueCluster<Key = string, Value = string> extends MemoryCluster<
   KeyValueNode<Key, Value> & Member
 > {
-  constructor(private readonly options: Options<Key, Value> = {}) {
+  constructor(private readonly options: KeyValueClusterOptions<Key, Value> = {}) {
     super(options);
     for (const id of this.ids) this.start(id);
   }

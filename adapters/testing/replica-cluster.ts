@@ -1,11 +1,6 @@
 /** A cluster of replicas in memory, for the tests of programs that use them. */
 import type { NodeId } from '../../lib/position.js';
-import type { ElectionTimeout } from '../clock/clock.js';
-import type {
-  CustomReplica,
-  CustomReplicaOptions,
-  ReplicaStreams,
-} from '../reducer/custom-replica.js';
+import type { CustomReplica, CustomReplicaOptions } from '../reducer/custom-replica.js';
 import { customReplica } from '../reducer/custom-replica.js';
 import type { MemoryClusterOptions } from './memory-cluster.js';
 import { MemoryCluster } from './memory-cluster.js';
@@ -14,20 +9,11 @@ import type { Returning } from '../state-machine/options.js';
 type Given =
   'electionTimeoutMs' | 'reducer' | 'initialState' | 'id' | 'store' | 'scheduler' | 'streams';
 
-interface Options<State, Command, Result>
+export interface ReplicaClusterOptions<State, Command, Result>
   extends
     Pick<CustomReplicaOptions<State, Command, Result>, 'reducer' | 'initialState'>,
     Partial<Omit<CustomReplicaOptions<State, Command, Result>, Given>>,
     Omit<MemoryClusterOptions, 'snapshotEvery' | 'limits' | 'timeoutMs' | 'priority'> {}
-
-/** The constructor also takes one number as `electionTimeoutMs`. */
-export interface ReplicaClusterOptions<State, Command, Result> extends Options<
-  State,
-  Command,
-  Result
-> {
-  readonly electionTimeoutMs?: Exclude<ElectionTimeout, number>;
-}
 
 /**
  * Starts replicas that share a network in memory. Commands, messages and snapshots are encoded as
@@ -69,7 +55,7 @@ export class ReplicaCluster<
   Returned extends { readonly result: unknown } = { readonly result: Result },
 > extends MemoryCluster<CustomReplica<State, Command, Result | Returned['result']>> {
   constructor(
-    private readonly options: Options<State, Command, Result | Returned['result']> &
+    private readonly options: ReplicaClusterOptions<State, Command, Result | Returned['result']> &
       Returning<State, Command, Returned>,
   ) {
     super(options);
@@ -77,21 +63,12 @@ export class ReplicaCluster<
   }
 
   /**
-   * `applied$` and `action$` of the node that runs with this id. Throws if there is no such node.
-   *
-   *     const leader$ = cluster.streamsOf('b').action$.pipe(selectLeader());
-   */
-  readonly streamsOf = (id: NodeId): ReplicaStreams<State, Command, Result | Returned['result']> =>
-    // `start` makes each node with `customReplica`. The type of `node` is that of a release.
-    this.node(id) as unknown as ReplicaStreams<State, Command, Result | Returned['result']>;
-
-  /**
    * Starts a voter again, after its `stop()`, or a node that will be added. `changed`: options that
    * only this node has, such as another version of the reducer.
    */
   start(
     id: NodeId,
-    changed: Partial<Options<State, Command, Result | Returned['result']>> = {},
+    changed: Partial<ReplicaClusterOptions<State, Command, Result | Returned['result']>> = {},
   ): CustomReplica<State, Command, Result | Returned['result']> {
     const options = { ...this.options, ...changed };
     const devices = this.devicesOf(id, options);

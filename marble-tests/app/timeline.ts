@@ -15,7 +15,7 @@ import { TestScheduler } from 'rxjs/testing';
 import { expect } from 'vitest';
 import type { App, AppError } from '../../adapters/app/index.js';
 import type { AppCluster } from '../../adapters/testing/index.js';
-import { compareDiagrams } from '../../adapters/testing/index.js';
+import { compareDiagrams } from '../../adapters/testing/diagrams.js';
 
 type Cluster = Pick<AppCluster<App>, 'cut$' | 'ids'> & {
   readonly node: (id: string) => { readonly stop: () => Promise<void> };

@@ -1,11 +1,12 @@
 /** A node in a worker. The page sends its id and a port to each peer, and gets its state. */
-import { channelNetwork, portsTo } from '../../adapters/network/channel/channel-network.js';
+import { channelNetwork } from '../../adapters/network/channel/channel-network.js';
 import { clock } from '../../adapters/clock/clock.js';
 import { valueCodec } from '../../adapters/codec/values.js';
 import { indexedDbStore } from '../../adapters/storage/indexed-db-store.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import { turnScheduler } from '../../adapters/clock/turn-scheduler.js';
 import { loop, ofType, raft } from '../../lib/index.js';
+import { portsTo } from '../network/ports.js';
 
 /** The first message of the page. Later ones are numbers to add. */
 export interface Start {

@@ -1,6 +1,5 @@
 /** `electionTimeoutMs` as one number. Actions: f, l set the timer of a follower, a leader. */
-import { describe, expect, expectTypeOf, it } from 'vitest';
-import type { ClockOptions } from '../../adapters/clock/clock.js';
+import { describe, expect, it } from 'vitest';
 import { clock } from '../../adapters/clock/clock.js';
 import type { ClockAction } from '../../lib/action.js';
 import { ConfigError } from '../../lib/config.js';
@@ -36,13 +35,5 @@ describe('a clock', () => {
     const create = (): unknown => clock({ electionTimeoutMs: value as number });
     expect(create).toThrow(ConfigError);
     expect(create).toThrow(/^electionTimeoutMs: must be milliseconds/);
-  });
-
-  it('keeps the type of its parameter for programs that read the fields', () => {
-    const options: NonNullable<Parameters<typeof clock>[0]> = { electionTimeoutMs: object };
-    expectTypeOf(options).toExtend<ClockOptions>();
-    expect(options.electionTimeoutMs?.minimum).toBe(2000);
-    // @ts-expect-error: a text is no number.
-    expect(() => clock({ electionTimeoutMs: '2000' })).toThrow(ConfigError);
   });
 });

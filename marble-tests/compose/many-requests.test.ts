@@ -12,8 +12,6 @@ import {
   range,
   startWith,
   Subject,
-  take,
-  tap,
   timer,
   toArray,
 } from 'rxjs';
@@ -22,8 +20,6 @@ import { z } from 'zod';
 import { connect, paged, withRefusals } from '../../adapters/app/client/connect.js';
 import { defineApp } from '../../adapters/app/index.js';
 import { turnScheduler } from '../../adapters/clock/index.js';
-import * as firstLocks from '../../adapters/compat/paths/recipes/locks.js';
-import * as firstLeader from '../../adapters/compat/paths/recipes/while-leader.js';
 import { subjectChannel } from '../../adapters/network/channel/channel-network.js';
 import { memoryNetwork } from '../../adapters/network/memory-network.js';
 import type { Slice } from '../../adapters/recipes/index.js';
@@ -167,22 +163,6 @@ describe.each<[string, string, () => Promise<Request>]>([
     ),
   ],
   [
-    'the deprecated lock',
-    'Error',
-    on(
-      () => failed(firstLocks.locks),
-      (node) => firstLocks.lock(node, 'l'),
-    ),
-  ],
-  [
-    'the deprecated whileLeader',
-    'Error',
-    on(
-      () => failed(sums),
-      (node) => firstLeader.whileLeader(node, () => [1]),
-    ),
-  ],
-  [
     'a query of a stopped node',
     'AppError',
     on(stoppedApp, ({ node }) => node.as('ann').query.list(1)),
@@ -267,16 +247,4 @@ describe('the waiters of a lock on a node that fails', () => {
   it('catch it in reverse order, because catchError first passes on the turn', async () => {
     expect(await caughtBy(4)).toEqual([3, 2, 1, 0]);
   });
-});
-
-it('take ends work that emits during the subscription', async () => {
-  const { node } = replicaOf(sums);
-  await node.dispatch(1);
-  const made: number[] = [];
-  const work$ = range(1, few).pipe(tap((each) => made.push(each)));
-  firstLeader
-    .whileLeader(node, () => work$)
-    .pipe(take(2))
-    .subscribe();
-  expect(made).toEqual([1, 2]);
 });

@@ -107,7 +107,7 @@ describe.concurrent.each(Object.entries(stores))('%s', (_, newPlace) => {
 });
 
 /** The parts of the guide, and a `diskStore` without a codec, always use `valueCodec`. */
-describe.concurrent.each(['memoryStore', 'diskStore', 'indexedDbStore', 'levelStore'] as const)(
+describe.concurrent.each(['memoryStore', 'diskStore', 'indexedDbStore'] as const)(
   '%s with an awkward codec',
   (store) => {
     describe.concurrent.each([

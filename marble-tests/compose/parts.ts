@@ -13,7 +13,6 @@ import { afterAll, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import type { Codec } from '../../adapters/codec/values.js';
 import { valueCodec } from '../../adapters/codec/values.js';
-import { levelStore } from '../../adapters/compat/paths/level-store.js';
 import type { PeerChannel } from '../../adapters/network/channel/channel-network.js';
 import {
   broadcastChannel,
@@ -76,10 +75,6 @@ export async function composable(codecOf = (): Codec<never> => values) {
       (database = newPlace()): Open =>
       () =>
         indexedDbStore({ ...owner(), database }),
-    levelStore:
-      (folder = newPlace()): Open =>
-      () =>
-        levelStore({ ...owner(), folder }),
     "the guide's store":
       (path = newPlace()): Open =>
       () =>

@@ -1,16 +1,9 @@
 /** Configurations and quorums (§6). */
 import { array, assert, constantFrom, integer, property, uniqueArray } from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { sameConfig } from '../../lib/cluster-config.js';
+import { sameConfig, validateConfig, validateNodeId } from '../../lib/cluster-config.js';
 import type { ClusterConfig } from '../../lib/index.js';
-import {
-  clusterOf,
-  validateConfig,
-  toFinalConfig,
-  toJointConsensus,
-  uniqueNodes,
-  validateNodeId,
-} from '../../lib/index.js';
+import { clusterOf, toFinalConfig, toJointConsensus, uniqueNodes } from '../../lib/index.js';
 import { hasQuorum, quorumValue } from '../../lib/quorum.js';
 
 const ids = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];

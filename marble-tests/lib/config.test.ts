@@ -1,15 +1,8 @@
 /** The configuration of a node. */
 import { describe, expect, it } from 'vitest';
-import { initialConfigOf, limitsOf, recoveredOf } from '../../lib/config.js';
+import { defaultLimits, initialConfigOf, limitsOf, recoveredOf } from '../../lib/config.js';
 import type { LogEntries, RaftConfig } from '../../lib/index.js';
-import {
-  clusterOf,
-  ConfigError,
-  defaultLimits,
-  emptyEntries,
-  Node,
-  raft,
-} from '../../lib/index.js';
+import { clusterOf, ConfigError, emptyEntries, Node, raft } from '../../lib/index.js';
 import { abc, at, commandsAfter, logOf, snapshotAt } from './alphabet.js';
 
 const snapshot = snapshotAt(at(1, 2));

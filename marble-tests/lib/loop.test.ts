@@ -26,13 +26,13 @@ import { describe, expect, it } from 'vitest';
 import type {
   Adapters,
   ClockInput,
-  AdapterName,
   NetworkInput,
   StateMachineInput,
   StorageAction,
   StorageInput,
 } from '../../lib/index.js';
 import { clusterOf, loop, raft, selectCommitted } from '../../lib/index.js';
+import type { AdapterName } from '../../lib/loop.js';
 import { marbles } from '../marbles.js';
 import type { TestInput, TestAction } from './alphabet.js';
 import {

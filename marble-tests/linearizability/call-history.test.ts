@@ -2,7 +2,7 @@
 import { firstValueFrom, timer, VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { CallHistory, NotDone } from '../../adapters/testing/linearizability/call-history.js';
-import { overSlowNetwork } from '../../adapters/testing/linearizability/slow-network.js';
+import { overSlowNetwork } from './slow-network.js';
 import { Random } from '../../adapters/testing/simulation/faults.js';
 
 const put = { client: 'a', op: 'put', key: 'x', value: '1' } as const;
@@ -49,14 +49,4 @@ describe('a slow network', () => {
     expect(answers).toBeLessThan(done);
     expect(answers).toBeGreaterThan(70);
   });
-});
-
-it('the slow network reaches the methods of a class', async () => {
-  class Client {
-    readonly #value = 5;
-    get(): Promise<number> {
-      return Promise.resolve(this.#value);
-    }
-  }
-  expect(await overSlowNetwork(new Client(), { random: Random.of(1) }).get()).toBe(5);
 });

@@ -12,7 +12,6 @@ import {
   type ChannelNetworkOptions,
   type NetworkEvent,
   type PeerChannel,
-  portsTo,
 } from '../../adapters/network/channel/channel-network.js';
 import { packSnapshot } from '../../adapters/codec/entries.js';
 import { byteCodec } from '../../adapters/codec/values.js';
@@ -24,6 +23,7 @@ import { entriesOf } from '../../lib/entries.js';
 import type { NetworkInput } from '../../lib/input.js';
 import type { Message } from '../../lib/message.js';
 import type { NodeId } from '../../lib/position.js';
+import { portsTo } from './ports.js';
 
 type Bytes = Uint8Array;
 type Options = Partial<ChannelNetworkOptions<Bytes, Bytes>>;

@@ -11,17 +11,14 @@ import type {
   ChannelNetworkOptions,
   TextSubject,
 } from '../../adapters/network/channel/channel-network.js';
-import {
-  channelNetwork,
-  portsTo,
-  subjectChannel,
-} from '../../adapters/network/channel/channel-network.js';
+import { channelNetwork, subjectChannel } from '../../adapters/network/channel/channel-network.js';
 import { relay } from '../../adapters/relay/relay.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import { memoryStore } from '../../adapters/storage/memory-store.js';
 import { clusterOf, loop, ofType, raft } from '../../lib/index.js';
 import { marbles } from '../marbles.js';
 import { cleanUp, Node, Site, until, vote } from './websocket-nodes.js';
+import { portsTo } from './ports.js';
 
 type Options = Partial<ChannelNetworkOptions<readonly string[], number>>;
 

@@ -44,7 +44,7 @@ function startCluster(): ReplicaCluster<number, number, null> {
 
 /** The line of one server in a diagram: each new role, and each new sum. */
 function lineOf(cluster: ReplicaCluster<number, number, null>, id: string): Observable<unknown> {
-  const role$ = cluster.streamsOf(id).action$.pipe(selectRole());
+  const role$ = cluster.node(id).action$.pipe(selectRole());
   const sum$ = cluster.node(id).state$.pipe(skip(1));
   return merge(role$, sum$);
 }

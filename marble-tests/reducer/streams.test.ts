@@ -1,9 +1,9 @@
 /** `applied$` and `action$` of a replica. */
 import type { Observable } from 'rxjs';
 import { distinctUntilChanged, map, mergeMap, onErrorResumeNext, timer } from 'rxjs';
-import { afterEach, beforeEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { valueCodec } from '../../adapters/codec/values.js';
-import type { AppliedEvent, Replica } from '../../adapters/reducer/custom-replica.js';
+import type { AppliedEvent } from '../../adapters/reducer/custom-replica.js';
 import { ReplicaCluster } from '../../adapters/testing/index.js';
 import { selectLeader, selectStatus } from '../../lib/index.js';
 import { marbles } from '../marbles.js';
@@ -35,9 +35,9 @@ describe('in a diagram', () => {
   it(
     'each node emits each command, and a repeated requestId once',
     marbles((m) => {
-      const { node, streamsOf } = new ReplicaCluster(word);
+      const { node } = new ReplicaCluster(word);
       const texts = { 0: '[]', 1: '[a]', a: 'a', b: 'b', x: 'x' };
-      const text$ = (id: string) => streamsOf(id).applied$.pipe(map(textOf));
+      const text$ = (id: string) => node(id).applied$.pipe(map(textOf));
       const send = (letter: string) =>
         onErrorResumeNext(node('a').dispatch$(letter, { requestId: letter }));
       const letter$ = m.cold('1s a 99ms a 99ms x 99ms x 99ms b', { a: 'a', b: 'b', x: '!' });
@@ -50,7 +50,7 @@ describe('in a diagram', () => {
   it(
     'action$ begins with the current role, and its subscribers do not stop the node',
     marbles((m) => {
-      const { action$ } = new ReplicaCluster(word).streamsOf('b');
+      const { action$ } = new ReplicaCluster(word).node('b');
       const leaders = { 0: null, a: 'a' };
       m.expect(action$.pipe(selectLeader()), '^ 500ms !').toBeObservable('0 399ms a', leaders);
       m.expect(action$.pipe(selectLeader()), '1s ^ 1s !').toBeObservable('1s a', leaders);
@@ -60,9 +60,9 @@ describe('in a diagram', () => {
   it(
     'selectStatus shows a follower that is cut off',
     marbles((m) => {
-      const { streamsOf, cut$ } = new ReplicaCluster(word);
+      const { node, cut$ } = new ReplicaCluster(word);
       timer(1010).subscribe(() => cut$.next(['c']));
-      const silent$ = streamsOf('a').action$.pipe(
+      const silent$ = node('a').action$.pipe(
         selectStatus(),
         map(({ peers }) => peers.flatMap((peer) => (peer.silentHeartbeats > 2 ? [peer.id] : []))),
         map((ids) => ids.join()),
@@ -99,7 +99,7 @@ describe('with fake timers', () => {
     });
     return texts;
   }
-  const follow = (id: string) => textsOf(cluster.streamsOf(id).applied$, textOf);
+  const follow = (id: string) => textsOf(cluster.node(id).applied$, textOf);
 
   it('all nodes emit the same events, after the state$ that has them', async () => {
     cluster = new ReplicaCluster(word);
@@ -107,9 +107,7 @@ describe('with fake timers', () => {
     const texts = cluster.ids.map((id) => {
       const node = cluster.node(id);
       let state = '';
-      const events = textsOf(cluster.streamsOf(id).applied$, (event) =>
-        JSON.stringify([event, state]),
-      );
+      const events = textsOf(cluster.node(id).applied$, (event) => JSON.stringify([event, state]));
       node.state$.subscribe((next) => (state = next));
       return events;
     });
@@ -150,7 +148,7 @@ describe('with fake timers', () => {
     await write('cd');
     const edited = (state: string, letter: string) => word.reducer(state, letter + letter);
     await restart('a', { reducer: edited });
-    const { action$ } = cluster.streamsOf('a');
+    const { action$ } = cluster.node('a');
     const [texts, actions] = [follow('a'), textsOf(action$, ({ type }) => type)];
     await settle();
     expect([texts, follow('a')]).toEqual([['ReplayDiffers'], ['ReplayDiffers']]);
@@ -225,18 +223,11 @@ describe('with fake timers', () => {
     const decode = vi.fn((bytes: Uint8Array) => plain.decode(bytes));
     const codecs = { commands: { ...plain, decode } };
     cluster = new ReplicaCluster({ ...word, ids: ['a'], codecs });
-    const following = cluster.streamsOf('a').applied$.subscribe();
+    const following = cluster.node('a').applied$.subscribe();
     await write('a');
     following.unsubscribe();
     decode.mockClear();
     await write('bc');
     expect(decode).toHaveBeenCalledTimes(2);
-  });
-
-  it('a node has both streams, which a Replica of a program does not need', () => {
-    cluster = new ReplicaCluster(word);
-    expect(Object.keys(cluster.node('a'))).toEqual(expect.arrayContaining(['applied$', 'action$']));
-    expectTypeOf<Replica<string, string, number>>().not.toHaveProperty('applied$');
-    expectTypeOf<Replica<string, string, number>>().not.toHaveProperty('action$');
   });
 });

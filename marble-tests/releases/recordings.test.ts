@@ -1,8 +1,12 @@
-/** What a `Recorder` of 0.7 or later has written is replayed to its end, with the same actions. */
+/** What a `Recorder` of any release has written opens. The replay says where today's core differs. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { delayWhen, filter, map, timer, VirtualTimeScheduler } from 'rxjs';
-import { describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import { recordedRun } from '../../adapters/lab/recording.js';
 import { replay } from '../../adapters/trace/replay.js';
-import { current, releasesWithStateCodec, type Version } from './versions.js';
+import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
+import { current, releases, type Version } from './versions.js';
 
 interface Situation {
   readonly voters?: string;
@@ -11,6 +15,8 @@ interface Situation {
   readonly oneWayMs: (now: number) => number;
   readonly isLost?: (now: number, ends: readonly string[]) => boolean;
 }
+
+const removal: Situation = { oneWayMs: () => 1, removes: true };
 
 const situations: Record<string, Situation> = {
   'a preferred node that is cut off twice': {
@@ -25,7 +31,7 @@ const situations: Record<string, Situation> = {
     isLost: (_, ends) => ends.includes('a') && !ends.includes('b'),
     voters: 'abcde',
   },
-  'a follower that is removed': { oneWayMs: () => 1, removes: true },
+  'a follower that is removed': removal,
   'writes of 450 ms': { oneWayMs: () => 1, writeMs: 450 },
   'a round trip of 2 s': { oneWayMs: (now) => (now < 3000 ? 1 : 1000) },
 };
@@ -76,7 +82,9 @@ async function recordingsOf(version: Version, situation: Situation): Promise<str
   return files.map((lines) => lines.join('\n'));
 }
 
-describe.each([...releasesWithStateCodec, current])('a recording of $number', (version) => {
+afterEach(cleanUp);
+
+describe.each([...releases.slice(-1), current])('a recording of $number', (version) => {
   it.each(Object.entries(situations))('is replayed with %s', async (_, situation) => {
     vi.spyOn(console, 'warn').mockImplementation(() => undefined);
     const whole = await recordingsOf(version, situation);
@@ -86,5 +94,38 @@ describe.each([...releasesWithStateCodec, current])('a recording of $number', (v
       expect(turns.filter(({ isDifferent }) => isDifferent).map(({ at }) => at)).toEqual([]);
       expect(turns.at(-1)?.at).toBeGreaterThan(85_000);
     }
+  });
+});
+
+async function replayed(texts: readonly string[]): Promise<{ code: number | null; text: string }> {
+  const folder = temporaryFolder();
+  const files = texts.map((_, at) => join(folder, `${at}.jsonl`));
+  for (const [at, file] of files.entries()) writeFileSync(file, texts[at] ?? '');
+  const { code, stdout } = await current.start(['replay', ...files]).ended;
+  return { code, text: stdout.toString() };
+}
+
+describe.each(releases.slice(0, -1))('a recording of $number', (version) => {
+  it('of a healthy cluster is replayed as recorded', async () => {
+    const { code, text } = await replayed(await recordingsOf(version, { oneWayMs: () => 1 }));
+    expect(text.slice(-200)).toMatch(
+      /Replayed \d{4,} steps\. This version of rxraft acts as recorded/,
+    );
+    expect(code).toBe(0);
+  });
+
+  it('shows where a removed follower now gives up its leader, also in the lab', async () => {
+    const texts = await recordingsOf(version, removal);
+    const { code, text } = await replayed(texts);
+    expect(text.slice(-400)).toMatch(/ c {2}follower .*This version of rxraft differs here/s);
+    expect(code).toBe(1);
+    const notes = recordedRun(texts).events.filter((event) => /recording/.test(event.text));
+    expect(notes.map(({ node }) => node)).toEqual(['c']);
+  });
+
+  it.each(Object.entries(situations))('is replayed to its end with %s', async (_, situation) => {
+    const turns = [...replay(await recordingsOf(version, situation))];
+    expect(turns.flatMap(({ error }) => error ?? [])).toEqual([]);
+    expect(turns.at(-1)?.at).toBeGreaterThan(85_000);
   });
 });

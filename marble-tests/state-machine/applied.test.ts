@@ -1,7 +1,7 @@
 /** `applied$` of a state machine. */
 import fc from 'fast-check';
 import { concatMap, map, of, Subject, take } from 'rxjs';
-import { expect, expectTypeOf, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { clock } from '../../adapters/clock/clock.js';
 import { memoryNetwork } from '../../adapters/network/memory-network.js';
 import type {
@@ -297,9 +297,4 @@ it('a node that is stopped between two batches applies no further entry', () => 
   machine.applied$.subscribe((event) => 'command' in event && run.unsubscribe());
   action$.next(apply(0, '', 'a'.repeat(1024), 'b'));
   expect(machine.appliedIndex).toBe(2);
-});
-
-it('stateMachine returns applied$, which a StateMachine of a program does not need', () => {
-  expectTypeOf<StateMachine<string, string, number>>().not.toHaveProperty('applied$');
-  expect(Object.keys(machineOf())).toContain('applied$');
 });

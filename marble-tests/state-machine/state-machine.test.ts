@@ -9,7 +9,6 @@ import { from, NEVER, Subject, VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, expectTypeOf, it, vi } from 'vitest';
 import type {
   CommandPosition,
-  ObservedStateMachine,
   StateMachine,
   StateMachineOptions,
 } from '../../adapters/state-machine/state-machine.js';
@@ -1074,7 +1073,7 @@ describe('the options', () => {
       reducer: (sum: number, add: number) => ({ state: sum + add, result: `${sum + add}` }),
     });
     expectTypeOf(plain).toEqualTypeOf<
-      ObservedStateMachine<number, number, string, readonly number[], number>
+      StateMachine<number, number, string, readonly number[], number>
     >();
     const packed = stateMachine({ reducer: append, initialState: [], ...bytes });
     expectTypeOf(packed.adapter)

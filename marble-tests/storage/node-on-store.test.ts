@@ -17,10 +17,10 @@ import {
 } from 'rxjs';
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import { byteCodec } from '../../adapters/codec/values.js';
-import { levelStore } from '../../adapters/compat/paths/level-store.js';
 import { diskStore } from '../../adapters/storage/disk/disk-store.js';
 import { usingStore } from '../../adapters/storage/index.js';
-import { holdLock, indexedDbStore } from '../../adapters/storage/indexed-db-store.js';
+import { indexedDbStore } from '../../adapters/storage/indexed-db-store.js';
+import { holdLock } from '../../adapters/storage/web-lock.js';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
 import type { Store } from '../../adapters/storage/store.js';
 import type { Input, RaftConfig } from '../../lib/index.js';
@@ -42,7 +42,6 @@ const newPlace = (): string => join(base, `${(places += 1)}`);
 const durable = {
   indexedDb: (database = newPlace()) => (() => indexedDbStore({ ...owner, database })) as Open,
   disk: (folder = newPlace()) => (() => diskStore({ ...owner, folder })) as unknown as Open,
-  level: (folder = newPlace()) => (() => levelStore({ ...owner, folder })) as Open,
 };
 const memory =
   (disk = new MemoryDisk()): Open =>

@@ -2,7 +2,8 @@
 import fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import type { FaultKind } from '../../adapters/testing/index.js';
-import { faultKinds, simulate } from '../../adapters/testing/index.js';
+import { simulate } from '../../adapters/testing/index.js';
+import { faultKinds } from '../../adapters/testing/simulation/faults.js';
 import { Recorder } from '../../adapters/trace/recorder.js';
 import { replay, traceOfRecordings } from '../../adapters/trace/replay.js';
 import type { Packed } from '../../adapters/trace/text-writer.js';

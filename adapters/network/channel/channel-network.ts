@@ -5,20 +5,19 @@
  * On a shared channel, each participant can post with any sender. On a channel to one peer, each
  * frame must come from that peer.
  */
-import { Observable, from, map } from 'rxjs';
-import type { NodeId } from '../../../lib/position.js';
+import { Observable } from 'rxjs';
+import { ConfigError } from '../../../lib/config.js';
 import { warnOfExtensions } from '../../codec/extensions.js';
 import { snapshotCodec } from '../../codec/state-codec.js';
-import type { Codec } from '../../codec/values.js';
 import { withWarnings } from '../lasting-faults.js';
 import type { ChannelNetwork } from './assemble.js';
 import { networkOnChannels } from './assemble.js';
-import type { Channel, ChannelNetworkOptions, PeerChannel } from './options.js';
+import type { ChannelNetworkOptions, PeerChannel } from './options.js';
 import { channelSettingsOf } from './options.js';
 
+export { ConfigError } from '../../../lib/config.js';
 export type { ChannelNetwork } from './assemble.js';
 export { EntryTooLarge } from '../../codec/messages.js';
-export { initialVotersOf } from '../network.js';
 export type { NetworkEvent, UnsentReason } from '../network.js';
 export type { Channel, ChannelNetworkOptions, PeerChannel } from './options.js';
 export { subjectChannel } from './subject-channel.js';
@@ -30,7 +29,8 @@ export type { WebSocketChannelOptions } from './websocket-channel.js';
  * The network adapter of one node. Faults of peers and lost messages are reported to `onEvent`, and
  * never error the stream. It errors if `channels` errors, `onEvent` throws, a command can't be
  * encoded, or an entry is larger than a frame (`EntryTooLarge`). All listeners are removed when the
- * actions complete or it is unsubscribed. Throws a RangeError for an option out of range.
+ * actions complete or it is unsubscribed. Throws a RangeError for an option out of range, and a
+ * ConfigError if `snapshots` is no codec.
  *
  *     actions          -m-----i------|      m: sendMessage, i: installSnapshot
  *     inputs           ---r-------s--|      r: received, s: snapshotSent
@@ -52,21 +52,12 @@ export type { WebSocketChannelOptions } from './websocket-channel.js';
  */
 export function channelNetwork<C, S>(options: ChannelNetworkOptions<C, S>): ChannelNetwork<C, S> {
   warnOfExtensions();
-  const settings = channelSettingsOf({ ...options, snapshots: snapshotCodecOf(options) });
+  if (!('encode' in Object(options.snapshots))) {
+    const text = "it must be a codec such as valueCodec(), because channelNetwork can't send files";
+    throw new ConfigError('snapshots', `${text}. Give the store the same codec`);
+  }
+  const settings = channelSettingsOf({ ...options, snapshots: snapshotCodec(options.snapshots) });
   return withWarnings(settings, silenceCauses, (reports) => networkOnChannels(settings, reports));
-}
-
-/** With the files of a `diskStore`, a cluster works until a node needs a snapshot. */
-function snapshotCodecOf<C, S>({ id, snapshots }: ChannelNetworkOptions<C, S>): Codec<S> {
-  if (!('describe' in Object(snapshots)) || 'encode' in Object(snapshots))
-    return snapshotCodec(snapshots);
-  const fault =
-    "channelNetwork can't send files: pass a codec such as valueCodec(), here and to diskStore";
-  console.warn(`rxraft: a node that falls far behind ${id} will stay behind, because ${fault}`);
-  const refuse = (): never => {
-    throw new TypeError(fault);
-  };
-  return { encode: refuse, decode: refuse };
 }
 
 const silenceCauses =
@@ -84,12 +75,4 @@ export function broadcastChannel(name: string): Observable<PeerChannel> {
     subscriber.next({ channel, peer: null });
     return () => channel.close();
   });
-}
-
-/**
- * A MessagePort or Worker for each peer. They stay open when the network ends, so that the node can
- * restart. Frames that arrive meanwhile are lost.
- */
-export function portsTo(ports: Readonly<Record<NodeId, Channel>>): Observable<PeerChannel> {
-  return from(Object.entries(ports)).pipe(map(([peer, channel]) => ({ channel, peer })));
 }

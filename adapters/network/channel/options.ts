@@ -32,15 +32,15 @@ export interface ChannelNetworkOptions<C, S> {
   readonly id: NodeId;
   /**
    * The channels to the other nodes: `webSocketChannel(url)`, `subjectChannel(subject)`,
-   * `broadcastChannel(name)`, `portsTo({ b, c })`, or several merged. A newer channel replaces an
-   * older one to the same peer. A direct channel is preferred over one to all nodes. If this stream
-   * errors, the network errors.
+   * `broadcastChannel(name)`, `of({ channel: port, peer: 'b' })` for a MessagePort or a Worker, or
+   * several merged. A newer channel replaces an older one to the same peer. A direct channel is
+   * preferred over one to all nodes. If this stream errors, the network errors.
    */
   readonly channels: Observable<PeerChannel>;
   /**
-   * The voters that the cluster started with, if this node knows them: see `initialVotersOf`.
-   * Frames of peers with other initial voters are refused, even if the cluster has the same name.
-   * Default: not checked.
+   * The voters that the cluster started with, regardless of later changes. Frames of peers
+   * with other initial voters are refused, even if the cluster has the same name. Default: not
+   * checked.
    */
   readonly initialVoters?: readonly NodeId[] | undefined;
   readonly commands: Codec<C>;

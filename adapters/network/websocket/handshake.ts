@@ -130,7 +130,7 @@ export function validateHello(
 }
 
 /** Takes the same time for any guess, so that the time does not reveal a part of the secret. */
-export function isSameSecret(a: string, b: string): boolean {
+function isSameSecret(a: string, b: string): boolean {
   const digest = (secret: string): Buffer => createHash('sha256').update(secret).digest();
   return timingSafeEqual(digest(a), digest(b));
 }

@@ -73,8 +73,8 @@ export interface WebsocketNetworkOptions<C, S> {
    */
   readonly onEvent?: (event: NetworkEvent) => void;
   /**
-   * The voters that the cluster started with, if this node knows them: see `initialVotersOf`. Peers
-   * with others are rejected, even if the cluster has the same name. Default: not checked.
+   * The voters that the cluster started with, regardless of later changes. Peers with others are
+   * rejected, even if the cluster has the same name. Default: not checked.
    */
   readonly initialVoters?: readonly NodeId[] | undefined;
   /** Rejects replaced nodes, and those of another history. Default: not checked. */

@@ -30,7 +30,6 @@ import { socketCodec } from './socket-codec.js';
 
 export { EntryTooLarge } from '../../codec/messages.js';
 export type { HandshakeFault, NetworkEvent, UnsentReason } from '../network.js';
-export { initialVotersOf } from '../network.js';
 export type { OpenedSocket, PeerSocket, WebsocketNetworkOptions } from './options.js';
 
 /**

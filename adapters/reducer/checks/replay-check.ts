@@ -37,8 +37,6 @@ export interface ReplayCheckOptions {
   readonly allowsDifferences: boolean | undefined;
   /** The source text of the reducer. */
   readonly source: string;
-  /** Begins the mark of a state. Null: only outcomes are marked. */
-  readonly fingerprint: (state: unknown) => Fingerprint | null;
   readonly isImpure: () => boolean;
   readonly warn: (text: string) => void;
 }
@@ -117,7 +115,7 @@ export class ReplayCheck implements Replay {
     }
     const { state } = this.expected;
     if (state?.index !== index) return undefined;
-    return inSlices(new Fingerprint(this.options.versions.state), ({ value }) => {
+    return inSlices(this.options.versions.state, ({ value }) => {
       if (value === state.fingerprint) this.stateMark = state;
       else this.onDifference(index, 'state');
       this.expected.state = undefined;
@@ -172,11 +170,10 @@ export class ReplayCheck implements Replay {
   private markState(): Promise<void> | undefined {
     const { index } = this.outcomes;
     this.isStateMarked = true;
-    const begun = this.options.fingerprint(this.state);
-    return inSlices(begun ?? new Fingerprint(null), ({ value, work }) => {
+    return inSlices(this.state, ({ value, work }) => {
       const pauseMs = Math.min(pause.minimumMs + work / pause.workPerMs, 3_600_000);
       this.dueAt = Math.max(this.dueAt, this.scheduler.now() - burstMs) + pauseMs;
-      this.stateMark = begun && { index, fingerprint: value };
+      this.stateMark = { index, fingerprint: value };
       this.save(true);
     });
   }
@@ -212,10 +209,8 @@ function marksAfter(
 }
 
 /** Calls `use` at once for a small state. For a large one, returns a promise of that call. */
-function inSlices(
-  fingerprint: Fingerprint,
-  use: (done: Fingerprint) => void,
-): Promise<void> | undefined {
+function inSlices(state: unknown, use: (done: Fingerprint) => void): Promise<void> | undefined {
+  const fingerprint = new Fingerprint(state);
   const finish = async (): Promise<void> => {
     const scheduler = currentScheduler();
     do await firstValueFrom(timer(0, scheduler));

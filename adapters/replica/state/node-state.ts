@@ -25,7 +25,10 @@ import { SavedState, Snapshots } from './snapshots.js';
 type Bytes = Uint8Array;
 
 export interface NodeState<S> {
-  readonly log: StateMachine<ReplicatedState, LogItem, Bytes, Batch, S | Resumption<S>>;
+  readonly log: Omit<
+    StateMachine<ReplicatedState, LogItem, Bytes, Batch, S | Resumption<S>>,
+    'applied$'
+  >;
   /** Undefined: the state is in memory. */
   readonly filed: FiledState<S> | undefined;
   readonly saved: SavedState<S>;

@@ -251,7 +251,10 @@ export class Nemesis<State, Command, Result> {
   }
 }
 
-function isPossible(kind: EventKind, { running, time }: SimulatedMember<unknown, never>): boolean {
+function isPossible<State, Command>(
+  kind: EventKind,
+  { running, time }: SimulatedMember<State, Command>,
+): boolean {
   if (kind === 'partition' || kind === 'one-way' || kind === 'partial') return true;
   return running !== null && (kind !== 'pause' || !time.isPaused);
 }

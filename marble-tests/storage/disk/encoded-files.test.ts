@@ -6,7 +6,7 @@ import { from, lastValueFrom } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { Codec } from '../../../adapters/codec/values.js';
 import { byteCodec, textCodec, valueCodec } from '../../../adapters/codec/values.js';
-import { channelNetwork, portsTo } from '../../../adapters/network/channel/channel-network.js';
+import { channelNetwork, ConfigError } from '../../../adapters/network/channel/channel-network.js';
 import { customReplica } from '../../../adapters/reducer/custom-replica.js';
 import { diskStore } from '../../../adapters/storage/disk/disk-store.js';
 import { saveAndLoad } from '../../../adapters/storage/index.js';
@@ -97,15 +97,14 @@ it('warns once of a state that takes long to encode', async () => {
   expect(warn.mock.calls).toEqual([[expect.stringContaining('has 33 MiB')]]);
 });
 
-it('channelNetwork starts with the files of a store, and warns that it can not send them', async () => {
-  const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined);
-  onTestFinished(() => warn.mockRestore());
+it('channelNetwork refuses the files of a store, and takes a codec', async () => {
   const { snapshots } = await newFolder().open();
-  const options = { cluster: 'c', id: 'a', channels: portsTo({}), commands: byteCodec };
+  const options = { cluster: 'c', id: 'a', channels: from([]), commands: byteCodec };
   // @ts-expect-error It takes a codec.
-  channelNetwork({ ...options, snapshots });
-  channelNetwork({ ...options, snapshots: byteCodec });
-  expect(warn.mock.calls).toEqual([[expect.stringContaining('here and to diskStore')]]);
+  const withFiles = () => channelNetwork({ ...options, snapshots });
+  expect(withFiles).toThrow(ConfigError);
+  expect(withFiles).toThrow(/^snapshots: it must be a codec .* Give the store the same codec/);
+  expect(channelNetwork({ ...options, snapshots: byteCodec })).toBeTypeOf('function');
 });
 
 it('customReplica refuses the folder of a stateMachine, and releases it', async () => {
