@@ -1,64 +1,52 @@
 /**
- * Joins the modules that the compiler has written, because Node takes longer to find and link a
- * module than to run it. Bundlers for browsers still get the single modules.
+ * Joins the modules that the compiler has written. The package ships these bundles and the
+ * declarations, but not the single modules.
  *
  * The bundles are as deep in `dist` as `adapters/cli`, so the command finds its files by the same
  * relative paths. Nothing is minified, so that stack traces keep their names.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
-import { basename, resolve } from 'node:path';
-import { build, normalizePath } from 'vite';
-
-const dist = `${normalizePath(resolve('dist'))}/`;
-
-/** Passes on the compiler's source maps, so that those of the bundles lead to the sources. */
-const sourceMaps = {
-  name: 'source-maps',
-  load: (file) =>
-    file.startsWith(dist)
-      ? { code: readFileSync(file, 'utf8'), map: readFileSync(`${file}.map`, 'utf8') }
-      : null,
-};
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import ts from 'typescript';
+import { build } from 'vite';
 
 async function bundle(outDir, input, { ssr, platform, license = false }) {
   const output = {
     chunkFileNames: '[name]-[hash].js',
     comments: { jsdoc: false },
-    sourcemapExcludeSources: true,
     topLevelVar: false,
   };
   await build({
     configFile: false,
     logLevel: 'warn',
-    plugins: [sourceMaps],
     ssr,
     build: {
       ssr: true,
       outDir,
       target: 'es2022',
-      sourcemap: true,
       license,
-      // Otherwise an import path also exports what other files need from it.
-      rolldownOptions: { input, output, preserveEntrySignatures: 'strict', platform },
+      // Without `strict`, an import path also exports what other files need from it.
+      rolldownOptions: { input, output, platform, preserveEntrySignatures: 'strict' },
     },
   });
   // For each import, Node parses the nearest package.json, and that of the package is long.
   writeFileSync(`${outDir}/package.json`, '{ "type": "module", "sideEffects": false }\n');
 }
 
+const { exports } = JSON.parse(readFileSync('package.json', 'utf8'));
+const targets = Object.values(exports).filter(({ types }) => types !== undefined);
+
 // One build has all import paths, and the commands that load a user's code. So each class and each
 // variable exists once in a process. It contains no other package.
-const { exports } = JSON.parse(readFileSync('package.json', 'utf8'));
-const paths = Object.values(exports)
-  .filter(({ types }) => types !== undefined)
-  .map(({ types, default: file }) => [basename(file, '.js'), types.replace(/d\.ts$/, 'js')]);
-await bundle(
-  'dist/bundles/library',
-  { ...Object.fromEntries(paths), program: 'dist/adapters/cli/program.js' },
-  { ssr: { external: true }, platform: 'neutral' },
-);
+const input = { program: 'dist/adapters/cli/program.js' };
+for (const { types, default: file } of targets) {
+  input[basename(file, '.js')] = types.replace(/d\.ts$/, 'js');
+}
+// For the platform `node`, a chunk that browsers load would import `node:module`.
+await bundle('dist/bundles/library', input, { ssr: { external: true }, platform: 'neutral' });
 
-// These commands load no code of a user, so they may have their own copy of each package.
+// These commands load no code of a user, so they may have their own copy of each package. They
+// then start in a third of the time.
 await bundle(
   'dist/bundles/client',
   { program: 'dist/adapters/cli/client-program.js' },
@@ -69,3 +57,14 @@ await bundle(
     license: { fileName: 'LICENSES.md' },
   },
 );
+
+// Only the declarations that an import path reaches stay.
+const reached = new Set(targets.map(({ types }) => join(types)));
+for (const file of reached) {
+  for (const { fileName } of ts.preProcessFile(readFileSync(file, 'utf8')).importedFiles) {
+    if (fileName.startsWith('.')) reached.add(join(dirname(file), fileName.replace(/js$/, 'd.ts')));
+  }
+}
+for (const name of readdirSync('dist', { recursive: true })) {
+  if (name.endsWith('.d.ts') && !reached.has(join('dist', name))) rmSync(join('dist', name));
+}

@@ -58,11 +58,10 @@ const importsOfLib = (packages) => [
 
 /**
  * The folders of `adapters/`, from the top to the bottom. Imports go down this list only. `testing`
- * and `lab` may import any of them, and only `cli` and `compat` import these two.
+ * and `lab` may import any of them, and only `cli` imports these two.
  */
 const folders = [
   ['cli'],
-  ['compat'],
   ['app'],
   ['key-value', 'recipes', 'room', 'relay'],
   ['archive'],
@@ -98,7 +97,7 @@ function refusedIn(folder) {
     .slice(0, depth + 1)
     .flat()
     .filter((each) => each !== folder);
-  const names = ['cli', 'compat'].includes(folder) ? above : [...above, 'testing', 'lab'];
+  const names = folder === 'cli' ? above : [...above, 'testing', 'lab'];
   const apart = { app: 'reducer|recipes', 'key-value': 'reducer', recipes: 'store' }[folder];
   return [
     refuse(
@@ -155,9 +154,9 @@ const importsGoDown = [
   ]),
 ];
 
-/** The table of formats, and the readers of old formats. Only they and `compat` name a release. */
+/** The table of formats, and the readers of old formats. Only they name a release. */
 const releaseFiles = [
-  'compat/**/*',
+  'cli/migrate/**/*',
   'replica/formats',
   '**/first-*',
   'reducer/state/decode-state',
@@ -265,20 +264,8 @@ export default defineConfig(
     },
   },
   {
-    // A wrapper exports all of today's module, and replaces some names.
-    files: ['adapters/compat/**/*.ts'],
-    rules: { 'no-restricted-syntax': ['error', ...plainModules.slice(1)] },
-  },
-  {
-    files: [
-      'adapters/compat/**/*.ts',
-      'adapters/testing/index.ts',
-      'marble-tests/compat/*.ts',
-      'marble-tests/compose/{parts,many-requests.test}.ts',
-      'marble-tests/{releases/migrate,storage/level-store,storage/node-on-store}.test.ts',
-      // The TestScheduler documents `frameTimeFactor`, which its base class deprecates.
-      'marble-tests/app/timeline.ts',
-    ],
+    // The TestScheduler documents `frameTimeFactor`, which its base class deprecates.
+    files: ['marble-tests/app/timeline.ts'],
     rules: { '@typescript-eslint/no-deprecated': 'off' },
   },
   {

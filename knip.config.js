@@ -8,8 +8,8 @@ const sourceOf = (target) => target.replace('./dist/', '').replace(/\.(js|d\.ts)
 export default {
   // Installed on the system: for docs/picture.mjs, and for tests of certificates.
   ignoreBinaries: ['ffmpeg', 'go', 'openssl'],
-  // Run as programs, by marble-tests/package, or loaded by docs/reference.mjs and by the manual.
-  ignoreDependencies: ['@arethetypeswrong/cli', 'publint', 'typedoc-plugin-markdown', 'aws4fetch'],
+  // Run as programs, by marble-tests/package, or loaded by docs/reference.mjs.
+  ignoreDependencies: ['@arethetypeswrong/cli', 'publint', 'typedoc-plugin-markdown'],
   entry: [
     ...[...targets, ...Object.values(manifest.bin)].map(sourceOf).filter((f) => f.endsWith('.ts')),
     'adapters/cli/{client-,}program.ts',

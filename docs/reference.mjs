@@ -9,13 +9,8 @@ import { Application, ReflectionKind } from 'typedoc';
 const read = (file) => readFileSync(file, 'utf8');
 const manifest = JSON.parse(read('package.json'));
 
-/** Without the deprecated paths and names of earlier releases. */
-const imports = Object.entries({
-  ...manifest.exports,
-  '.': { types: './dist/lib/index.d.ts' },
-  './replica/custom': { types: './dist/adapters/reducer/custom-replica.d.ts' },
-})
-  .filter(([path, { types }]) => types !== undefined && !path.startsWith('./adapters/'))
+const imports = Object.entries(manifest.exports)
+  .filter(([, { types }]) => types !== undefined)
   .map(([path, { types }]) => ({
     name: manifest.name + path.slice(1),
     source: types.replace(/^\.\/dist\/(.*)\.d\.ts$/, '$1.ts'),
@@ -90,7 +85,7 @@ function importLine({ name, children }) {
       ReflectionKind.SomeValue | ReflectionKind.Class,
     ),
   );
-  const names = values.filter((child) => !child.isDeprecated()).map((child) => child.name);
+  const names = values.map((child) => child.name);
   return `- [${name}](docs/reference/api/${name.replaceAll('/', '.')}.md): ${names.sort().join(', ')}`;
 }
 

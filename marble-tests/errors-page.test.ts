@@ -24,7 +24,7 @@ it('names each class of adapters/errors.ts', () => {
 });
 
 // The imports for frameworks load slowly, and export only the errors of `rxraft/app`.
-const skipped = /adapters|\.json|react|angular|better-auth/;
+const skipped = /\.json|react|angular|better-auth/;
 
 it.each(Object.entries(exports).filter(([path]) => !skipped.test(path)))(
   'names each error class that %s exports',

@@ -15,7 +15,7 @@ import { cleanUp, Run, temporaryFolder, until } from './cluster.js';
 const folder = temporaryFolder();
 const [address = ''] = await freeAddresses(1);
 const env = { RXRAFT_NODES: address, TMPDIR: temporaryFolder() };
-const entryPoint = new URL('../../dist/adapters/app/index.js', import.meta.url).href;
+const entryPoint = new URL('../../dist/bundles/library/app.js', import.meta.url).href;
 const quiet = { timeoutMs: 60_000, onWarning: () => undefined };
 const placeOf = (name: string) => ({
   ...quiet,

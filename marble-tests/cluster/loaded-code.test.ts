@@ -1,6 +1,6 @@
 /** A client command starts fast only as long as it loads little. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join, relative, resolve } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, it } from 'vitest';
 import { freeAddresses } from '../free-addresses.js';
@@ -20,9 +20,10 @@ function filesOf(coverage: string): string[] {
     .map(({ url }) => fileURLToPath(url));
 }
 
+/** The bundler puts a comment before the code of each module. */
 function sourcesOf(file: string): string[] {
-  const { sources } = readJson(`${file}.map`) as { sources: string[] };
-  return sources.map((source) => relative(root, resolve(dirname(file), source)));
+  const names = readFileSync(file, 'utf8').match(/(?<=^\/\/(#region)? dist\/)\S+(?=\.js$)/gm) ?? [];
+  return names.map((name) => `${name}.ts`);
 }
 
 const ofNode = [

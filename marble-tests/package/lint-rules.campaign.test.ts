@@ -120,7 +120,6 @@ describe('lint keeps the folders apart', () => {
     ['replica/peers', 'store/index'],
     ['server/join', 'key-value/machine'],
     ['server/join', 'app/machine'],
-    ['reducer/select', 'compat/first-machine'],
     ['key-value/lease', 'store/engine/page'],
     ['key-value/lease', 'reducer/machine'],
     ['app/local', 'replica/status'],

@@ -1,9 +1,9 @@
 /** Checks the published package: its files, imports, types and documentation. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import {
+  cpSync,
   mkdirSync,
   mkdtempSync,
-  readdirSync,
   readFileSync,
   rmSync,
   symlinkSync,
@@ -12,7 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { entryPoints } from '../entry-points.js';
 import { nodeOnly } from '../node-only.js';
 import { sized } from '../search.js';
@@ -43,26 +43,38 @@ function run(program: string, ...output: string[]): string {
   }
 }
 
-describe('the package', () => {
-  const generated = spawnSync('node', ['docs/reference.mjs'], { cwd: root, encoding: 'utf8' });
-  const [pack] = JSON.parse(
-    execFileSync('npm', ['pack', '--dry-run', '--json', '--ignore-scripts'], {
-      cwd: root,
-      encoding: 'utf8',
-    }),
-  ) as [{ readonly size: number; readonly files: readonly { readonly path: string }[] }];
-  const paths = pack.files.map(({ path }) => path);
+const generated = spawnSync('node', ['docs/reference.mjs'], { cwd: root, encoding: 'utf8' });
+const [pack] = JSON.parse(
+  execFileSync('npm', ['pack', '--dry-run', '--json', '--ignore-scripts'], {
+    cwd: root,
+    encoding: 'utf8',
+  }),
+) as [{ readonly files: readonly { readonly path: string; readonly size: number }[] }];
+const paths = pack.files.map(({ path }) => path);
 
+/** Returns a project that has only the packed files, their dependencies and these packages. */
+function install(packages: readonly string[] = []): string {
+  const folder = mkdtempSync(join(tmpdir(), 'rxraft-installed-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  for (const path of paths) cpSync(join(root, path), join(folder, 'node_modules/rxraft', path));
+  const { dependencies, peerDependencies } = manifest;
+  for (const name of [...Object.keys({ ...dependencies, ...peerDependencies }), ...packages]) {
+    const link = join(folder, 'node_modules', name);
+    mkdirSync(dirname(link), { recursive: true });
+    symlinkSync(join(root, 'node_modules', name), link);
+  }
+  return folder;
+}
+
+describe('the package', () => {
   it('passes publint', () => {
     expect(run('publint', '--strict')).toContain('All good!');
   });
 
   it('has types for all kinds of module resolution', () => {
-    // The tool skips patterns, so one path stands for them.
-    const options = ['--profile', 'esm-only', '--include-entrypoints', './adapters/recipes/jobs'];
     // Each run of the gate compiles the declarations of all paths, below.
     const paths = sized({ gate: ['--entrypoints', '.'], campaign: [] });
-    expect(run('attw', '--quiet', '--pack', '.', ...options, ...paths)).toBe('');
+    expect(run('attw', '--quiet', '--pack', '.', '--profile', 'esm-only', ...paths)).toBe('');
   });
 
   it('has locked versions that install on this Node without a warning', () => {
@@ -89,11 +101,42 @@ describe('the package', () => {
     expect(run('knip', '--no-progress')).toBe('');
   });
 
-  it('includes the sources for its source maps and the licence, but no tests', () => {
-    expect(paths).toEqual(expect.arrayContaining(['LICENSE', 'README.md', 'lib/raft.ts']));
-    expect(paths).toContain('dist/adapters/cli/main.d.ts');
-    expect(paths).toContain('adapters/lab/page/index.html');
+  it('takes at most 12 MB on a disk with blocks of 4 kB, in at most 1,100 files', () => {
+    const blocks = pack.files.reduce((sum, { size }) => sum + Math.ceil(size / 4096), 0);
+    expect(blocks * 4096).toBeLessThanOrEqual(12e6);
+    expect(paths.length).toBeLessThanOrEqual(1100);
+  });
+
+  it('includes the files that the manual names, and no tests', () => {
+    expect(paths).toEqual(
+      expect.arrayContaining([
+        'LICENSE',
+        'dist/adapters/cli/main.js',
+        'dist/adapters/lab/page/index.html',
+        'dist/bundles/client/LICENSES.md',
+      ]),
+    );
     expect(paths.filter((path) => /marble-tests|coverage|\.test\./.test(path))).toEqual([]);
+  });
+
+  it('has no single modules, no unreachable declarations, and no links to source maps', () => {
+    const built = paths.filter((path) => /^dist\/.*\.[jt]s$/.test(path));
+    const modules = built.filter((path) => !/^dist\/bundles\/|\.d\.ts$/.test(path));
+    expect(modules).toEqual(['dist/adapters/cli/main.js']);
+    expect(built).not.toContain('dist/adapters/cli/main.d.ts');
+    expect(built.filter((path) => read(path).includes('//# sourceMappingURL'))).toEqual([]);
+  });
+
+  it.each([20, 24])('loads and runs from its files alone on Node %i', (node) => {
+    const options = { cwd: install(), encoding: 'utf8' } as const;
+    const output = (...args: string[]): string =>
+      execFileSync(join(root, '.ci/with-node'), [String(node), 'node', ...args], options);
+    const names = JSON.stringify(entryPoints.map(({ path }) => `rxraft${path.slice(1)}`));
+    const loaded = `${names}.map(require).length`;
+    expect(output('-p', `String(${loaded})`)).toBe(`${entryPoints.length}\n`);
+    const program = 'node_modules/rxraft/dist/adapters/cli/main.js';
+    expect(output(program, 'get', '--help')).toContain('Usage: rxraft get');
+    expect(output(program, 'simulate', '--seeds', '1')).toContain('digest');
   });
 
   it('includes the manual and all that it links to', () => {
@@ -109,7 +152,6 @@ describe('the package', () => {
       (target) => !paths.some((path) => `${path}/`.startsWith(join(target, '/'))),
     );
     expect(missing).toEqual([]);
-    expect(pack.size).toBeLessThan(10e6);
   });
 
   it('includes an llms.txt that lists each page of the manual and each import path', () => {
@@ -117,7 +159,7 @@ describe('the package', () => {
     const text = read('llms.txt');
     expect(text).toMatch(/^# rxraft\n\n> .+\n\n.+\n(\n## .+\n\n(- \[.+\]\(\S+\): .+\n)+)+$/);
     const pages = paths.filter((path) => /^docs\/(?!reference\/api\/|README).+\.md$/.test(path));
-    const imports = Object.keys(manifest.exports).filter((path) => !/adapters|\.json/.test(path));
+    const imports = Object.keys(manifest.exports).filter((path) => !path.endsWith('.json'));
     const links = [
       ...pages,
       ...imports.map((path) => `[rxraft${path.slice(1)}](docs/reference/api/`),
@@ -156,33 +198,20 @@ describe('the declarations', () => {
     { about: 'with the types of Node alone', types: ['node'], omitted: ['./better-auth'] },
     { about: 'for browsers without the types of Node', types: [], omitted: nodeOnly },
   ])('compile without skipLibCheck, $about', ({ types, omitted }) => {
-    const folder = mkdtempSync(join(tmpdir(), 'rxraft-declarations-'));
-    const { dependencies, peerDependencies } = manifest;
-    const modules = Object.keys({ ...dependencies, ...peerDependencies });
-    const nodeTypes = ['@types/node', 'undici-types'];
-    mkdirSync(join(folder, 'node_modules/rxraft'), { recursive: true });
-    for (const name of [...modules, 'abstract-level', ...(types.length > 0 ? nodeTypes : [])]) {
-      const link = join(folder, 'node_modules', name);
-      mkdirSync(dirname(link), { recursive: true });
-      symlinkSync(join(root, 'node_modules', name), link);
-    }
-    for (const name of ['dist', 'package.json']) {
-      symlinkSync(join(root, name), join(folder, 'node_modules/rxraft', name));
-    }
+    const nodeTypes = types.length > 0 ? ['@types/node', 'undici-types'] : [];
+    const folder = install(['abstract-level', ...nodeTypes]);
     const names = entryPoints.map(({ path }) => path).filter((path) => !omitted.includes(path));
     const lines = names.map((path, at) => `export * as d${at} from 'rxraft${path.slice(1)}';`);
     writeFileSync(join(folder, 'program.mts'), lines.join('\n'));
     const compilerOptions = { types, module: 'nodenext', target: 'es2022' };
     writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
     expect(run('tsc', '-p', folder, '--strict', '--noEmit', '--preserveSymlinks')).toBe('');
-    rmSync(folder, { recursive: true });
   });
 
   it('use Uint8Array without a type argument, for TypeScript before 5.7', () => {
-    const files = readdirSync(join(root, 'dist'), { recursive: true, encoding: 'utf8' });
-    const declarations = files.filter((file) => file.endsWith('.d.ts'));
-    expect(declarations).toContain('lib/index.d.ts');
-    const texts = declarations.map((file) => readFileSync(join(root, 'dist', file), 'utf8'));
+    const declarations = paths.filter((path) => path.endsWith('.d.ts'));
+    expect(declarations).toContain('dist/lib/index.d.ts');
+    const texts = declarations.map(read);
     expect(texts.flatMap((text) => text.match(/.*Uint8Array<.*/g) ?? [])).toEqual([]);
   });
 });

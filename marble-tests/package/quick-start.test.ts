@@ -72,7 +72,7 @@ describe('the README', { timeout: sized({ gate: 400_000, campaign: 1_200_000 }) 
     const [ci, run = ''] = first.split(' && ');
     expect([ci, ...rest]).toEqual(['npm ci', 'npm test']);
     if (isCampaign) shell('npm ci', folder);
-    const builtAt = (): number => statSync(join(folder, 'dist/lib/index.js')).mtimeMs;
+    const builtAt = (): number => statSync(join(folder, 'dist/bundles/library/index.js')).mtimeMs;
     const firstBuild = builtAt();
     const [, shown = ''] = blocks(readme, 'text');
     const printed = shell(run, folder);
@@ -145,7 +145,7 @@ describe('the README', { timeout: sized({ gate: 400_000, campaign: 1_200_000 }) 
       exports: Record<string, unknown>;
     };
     const names = Object.keys(exports)
-      .filter((path) => path !== './package.json' && !path.startsWith('./adapters/'))
+      .filter((path) => path !== './package.json')
       .map((path) => `rxraft${path.slice(1)}`);
     const named = [...page.matchAll(/`(rxraft(?:\/[\w-]+)*)`(?=.*\|)/g)].map(([, name]) => name);
     expect(new Set(named)).toEqual(new Set(names));

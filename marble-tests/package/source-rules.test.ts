@@ -159,13 +159,8 @@ describe('the package', () => {
     bin: Record<string, string>;
   };
 
-  it('exports files that exist, with patterns only for deprecated paths', () => {
-    expect(read('package.json').match(/"[^"]*\*": {/g)).toEqual([
-      '"./adapters/*": {',
-      '"./adapters/recipes/*": {',
-    ]);
-    for (const { path, source, target } of entryPoints) {
-      expect(target.types).toBe(target.default.replace(/\.js$/, '.d.ts'));
+  it('exports files that exist', () => {
+    for (const { path, source } of entryPoints) {
       expect(sources('lib', 'adapters'), path).toContain(source);
     }
     for (const target of Object.values(manifest.bin)) {
