@@ -42,7 +42,6 @@ import {
   positiveInteger,
   startMembers,
 } from './node-options.js';
-import { paintFor } from '../codec/text.js';
 import { runProgram } from './run-program.js';
 
 interface StartFlags extends NodeFlags {
@@ -142,7 +141,6 @@ function addServerCommands(program: Command): void {
         pagePort: flags.page ?? (areDefault ? 7100 : 0),
         print: (text) => process.stdout.write(text),
         printError: (text) => process.stderr.write(text),
-        paint: paintFor(process.stdout),
       });
       process.exit();
     });

@@ -1,7 +1,8 @@
 /** What all commands share: the general help, the version, errors and exit codes. */
 import { readFileSync } from 'node:fs';
+import { styleText } from 'node:util';
 import { Command, CommanderError } from 'commander';
-import { stripControlCharsInLines, paintFor, wrapped } from '../codec/text.js';
+import { stripControlCharsInLines, wrapped } from '../codec/text.js';
 import { errorMessage, OutcomeUnknown } from '../errors.js';
 import { preferLocalApp } from './app/find-app.js';
 import { UsageError } from './input.js';
@@ -82,8 +83,8 @@ export async function runProgram(addCommands: (program: Command) => void): Promi
     // The message can contain text from the network: strip control characters.
     const cause = stripControlCharsInLines(doubt + errorMessage(error));
     const { stderr } = process;
-    const text = `${paintFor(stderr).red(wrapped(`rxraft: ${cause}`, stderr.columns))}\n`;
+    const text = styleText('red', wrapped(`rxraft: ${cause}`, stderr.columns), { stream: stderr });
     // Exit even if sockets are open, so that a supervisor can restart a failed node.
-    stderr.write(text, flushAndExit);
+    stderr.write(`${text}\n`, flushAndExit);
   }
 }

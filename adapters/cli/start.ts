@@ -1,6 +1,7 @@
 /** Runs a whole cluster on this machine: one supervised process per node. */
 import { createServer } from 'node:net';
 import { join, relative } from 'node:path';
+import { styleText } from 'node:util';
 import type { Observable } from 'rxjs';
 import {
   concat,
@@ -22,7 +23,6 @@ import { child, Processes } from './child-process.js';
 import { pageServer } from './page-server.js';
 import { lineOf } from './node-process.js';
 import type { KeyValueEvent } from '../key-value/node.js';
-import type { Paint } from '../codec/text.js';
 import { stripControlChars, table } from '../codec/text.js';
 
 export interface StartOptions {
@@ -43,7 +43,6 @@ export interface StartOptions {
   readonly stop$: Observable<unknown>;
   readonly print: (text: string) => void;
   readonly printError: (text: string) => void;
-  readonly paint: Paint;
 }
 
 /** Without a leader after this time, `start` prints a warning. */
@@ -144,10 +143,10 @@ class ProgressReporter {
   }
 
   onStart(): void {
-    const { members, paint, print } = this.options;
+    const { members, print } = this.options;
     const count = Object.keys(members).length;
     print(
-      `${paint.bold('rxraft')}: a cluster of ${count} on this machine, data in ${this.folder}\n`,
+      `${styleText('bold', 'rxraft')}: a cluster of ${count} on this machine, data in ${this.folder}\n`,
     );
   }
 
@@ -213,7 +212,7 @@ class ProgressReporter {
     this.term = term;
     if (this.hasPrintedOverview) {
       const process_ = `process ${this.pids.get(id)}`;
-      this.options.print(`${this.time()} ${this.bold(id)} leads in term ${term}: ${process_}\n`);
+      this.options.print(`${this.time()} ${styleText('bold', id)} leads in term ${term}: ${process_}\n`);
     }
     this.printOverview();
   }
@@ -239,13 +238,13 @@ class ProgressReporter {
       retryDelayMs === null
         ? 'stopped on the dashboard, start it again there'
         : `it will be started again in ${retryDelayMs / 1000} s`;
-    this.options.print(`${this.time()} ${this.bold(id)} (process ${pid}) ${cause}; ${again}\n`);
+    this.options.print(`${this.time()} ${styleText('bold', id)} (process ${pid}) ${cause}; ${again}\n`);
     this.printOverview();
   }
 
   /** Prints the overview once, as soon as all nodes run or lack room, and one of them leads. */
   private printOverview(): void {
-    const { members, areDefault, paint, print } = this.options;
+    const { members, areDefault, print } = this.options;
     if (this.hasPrintedOverview || this.leader === null) return;
     if (Object.keys(members).some((id) => !this.listening.has(id) && !this.full.has(id))) return;
     this.hasPrintedOverview = true;
@@ -265,7 +264,7 @@ class ProgressReporter {
         `kill -9 ${this.pids.get(this.leader)}`,
         `kills the leader, ${this.leader}: no data is lost`,
       ],
-    ].map(([command = '', why = '']) => [`  ${command}`, paint.dim(`# ${why}`)]);
+    ].map(([command = '', why = '']) => [`  ${command}`, styleText('dim', `# ${why}`)]);
     print(
       `\n${table(rows)}\n\nDashboard, to watch the cluster and to stop and start nodes:\n\n  ${this.pageUrl}\n`,
     );
@@ -273,11 +272,7 @@ class ProgressReporter {
     print('Ctrl-C stops the cluster and keeps the data. Events:\n\n');
   }
 
-  private bold(id: NodeId): string {
-    return this.options.paint.bold(id);
-  }
-
   private time(): string {
-    return this.options.paint.dim(new Date().toTimeString().slice(0, 8));
+    return styleText('dim', new Date().toTimeString().slice(0, 8));
   }
 }

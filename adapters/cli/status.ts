@@ -1,4 +1,5 @@
 /** The command `status`: asks all nodes for their status, and prints a verdict and a table. */
+import { styleText } from 'node:util';
 import { defer, fromEvent, lastValueFrom, merge, repeat, takeUntil, tap } from 'rxjs';
 import type { NodeId } from '../../lib/position.js';
 import type { DialTls } from '../network/websocket/options.js';
@@ -6,7 +7,7 @@ import { distantConnectMs, isAccessFault } from '../rpc/node-connection.js';
 import type { PendingWork } from '../replica/node-status.js';
 import type { NodeStatus } from '../replica/protocol.js';
 import type { MemberLimit } from '../replica/state/budget.js';
-import { paintFor, stripControlChars, table, wrapped } from '../codec/text.js';
+import { stripControlChars, table, wrapped } from '../codec/text.js';
 import { limitText, unevenLimit } from '../server/monitoring/lowest-limit.js';
 import { isSameProcess } from '../server/monitoring/safety.js';
 import { Survey } from '../server/monitoring/survey.js';
@@ -74,7 +75,7 @@ export async function status(flags: StatusFlags): Promise<void> {
       endWait();
       const text = json
         ? `${JSON.stringify(report)}\n`
-        : formatReport(report, stdout.columns, paintFor(stdout));
+        : formatReport(report, stdout.columns);
       stdout.write(isScreen ? onScreen(text) : text);
       const hasFailed = report.leader === null || isUnsafe(report.verdict);
       process.exitCode = hasFailed ? exitCodes.refused : exitCodes.done;
@@ -166,7 +167,6 @@ function deleteAliases(
 export function formatReport(
   { verdict, nodes, lowestLimit, work = [] }: ClusterReport,
   width = 80,
-  paint = paintFor({}),
 ): string {
   const head = ['node', 'address', 'process', 'role', 'term', 'commit', 'applied', 'keys', 'size'];
   const rows = nodes.map((node) =>
@@ -192,11 +192,11 @@ export function formatReport(
   ].map((line) => wrapped(stripControlChars(line), width));
   const below = lines.length === 0 ? '' : `\n${lines.join('\n')}\n`;
   const color = verdict.startsWith('Healthy')
-    ? paint.green
+    ? 'green'
     : verdict.startsWith('No ') || isUnsafe(verdict)
-      ? paint.red
-      : paint.bold;
-  const headline = color(wrapped(stripControlChars(verdict), width));
+      ? 'red'
+      : 'bold';
+  const headline = styleText(color, wrapped(stripControlChars(verdict), width));
   return `${headline}\n\n${fitting}\n${below}${workTable(work)}`;
 }
 

@@ -1,28 +1,5 @@
-/** Formats text for a terminal: colours, tables, and text without control characters. */
+/** Formats text for a terminal: tables, and text without control characters. */
 import { textCodec } from './values.js';
-
-/** The dashboard compiles this file without the types of Node. */
-declare const process: { readonly env: { readonly NO_COLOR?: string } };
-
-export interface Paint {
-  readonly bold: (text: string) => string;
-  readonly dim: (text: string) => string;
-  readonly green: (text: string) => string;
-  readonly red: (text: string) => string;
-}
-
-/** Uses colours on a terminal, unless `NO_COLOR` is set (https://no-color.org). */
-export function paintFor(
-  stream: { readonly isTTY?: boolean },
-  environment: { readonly NO_COLOR?: string | undefined } = process.env,
-): Paint {
-  const hasColors = stream.isTTY === true && (environment.NO_COLOR ?? '') === '';
-  const code =
-    (on: number, off: number) =>
-    (text: string): string =>
-      hasColors ? `\u001b[${on}m${text}\u001b[${off}m` : text;
-  return { bold: code(1, 22), dim: code(2, 22), green: code(32, 39), red: code(31, 39) };
-}
 
 const controls = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 

@@ -6,7 +6,7 @@ import { adminOutcome } from '../../adapters/cli/cluster-commands.js';
 import type { KeyRequest } from '../../adapters/cli/key-commands.js';
 import { keyOutcome } from '../../adapters/cli/key-commands.js';
 import { announceWait } from '../../adapters/cli/output.js';
-import { paintFor, printable, table } from '../../adapters/codec/text.js';
+import { printable, table } from '../../adapters/codec/text.js';
 
 const key = Buffer.from('color');
 const value = new Uint8Array([0, 255]);
@@ -58,14 +58,6 @@ describe('an answer', () => {
 });
 
 describe('on a terminal', () => {
-  it('colours are used on terminals only, and not with NO_COLOR', () => {
-    expect(paintFor({ isTTY: true }, {}).bold('x')).toBe('\u001b[1mx\u001b[22m');
-    expect(paintFor({ isTTY: true }, { NO_COLOR: '' }).red('x')).toBe('\u001b[31mx\u001b[39m');
-    expect(paintFor({ isTTY: true }, { NO_COLOR: '1' }).bold('x')).toBe('x');
-    expect(paintFor({ isTTY: false }, {}).bold('x')).toBe('x');
-    expect(paintFor({}, {}).dim('x')).toBe('x');
-  });
-
   it('a key is whole, with its control characters escaped', () => {
     expect(printable(Buffer.from('a\u001b[2Jb\nc\u202e'))).toBe('"a\\u001b[2Jb\\nc\\u202e"');
     expect(printable(Buffer.alloc(5000, 'x'))).toBe('x'.repeat(5000));

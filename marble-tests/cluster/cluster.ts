@@ -72,7 +72,7 @@ export interface RunOptions {
   readonly input?: Uint8Array | 'open';
   /** The limit for each file, in blocks of 512 or 1,024 bytes. It simulates a full disk. */
   readonly fileBlocks?: number;
-  readonly env?: Readonly<Record<string, string>>;
+  readonly env?: Readonly<Record<string, string | undefined>>;
   /** The number of files and connections that the program may have open. */
   readonly openFiles?: number;
   readonly nodeFlags?: readonly string[];
