@@ -2,6 +2,7 @@
  * Codecs for commands and snapshots, and the plain values that every wire and disk can hold.
  * Decoding throws only a DecodeError, whatever the bytes.
  */
+/// <reference lib="es2024.string" />
 import { detachTexts } from './detach-texts.js';
 import { heapBytesOf } from './heap-bytes.js';
 import { trusted } from './isolation.js';
@@ -138,7 +139,7 @@ export function isRefusal(error: unknown): boolean {
  * objects of them, nested at most `depth` deep.
  */
 export function validateValue(value: unknown, depth: number): string | null {
-  if (typeof value === 'string') return isWellFormed(value) ? null : 'a lone surrogate';
+  if (typeof value === 'string') return value.isWellFormed() ? null : 'a lone surrogate';
   if (typeof value === 'function' || typeof value === 'symbol') return `a ${typeof value}`;
   if (typeof value === 'bigint') {
     const isShort = BigInt.asIntN(8 * maxBigIntBytes, value) === value;
@@ -150,11 +151,6 @@ export function validateValue(value: unknown, depth: number): string | null {
   if (depth === 0) return 'nested too deeply, or circular';
   if (Array.isArray(value)) return firstFault(value, depth);
   return isRecord(value) ? faultOfRecord(value, depth) : 'it is not a plain object';
-}
-
-/** Browsers from before 2024 may lack the method, which is several times as fast. */
-function isWellFormed(text: string & { isWellFormed?(): boolean }): boolean {
-  return text.isWellFormed?.() ?? !/\p{Surrogate}/u.test(text);
 }
 
 /** The fault of a key goes before that of a value. */
@@ -211,18 +207,13 @@ export function ownBytes(value: unknown): number {
   return headerBytes;
 }
 
-/** Not the global, which in a page may be a slow polyfill. */
-const nodeBuffer = /* @__PURE__ */ (() => {
-  const { process } = globalThis as { process?: { getBuiltinModule?(name: string): unknown } };
-  const module = process?.getBuiltinModule?.('node:buffer');
-  return module as { Buffer: { byteLength(text: string): number } } | undefined;
-})();
+const notAscii = /[\x80-\uffff]/;
 
 /** The length in UTF-8. */
 export function textBytes(text: string): number {
   let bytes = text.length;
-  // Node recognizes long ASCII texts several times as fast as the loop.
-  if (bytes > 16 && nodeBuffer?.Buffer.byteLength(text) === bytes) return bytes;
+  // The pattern recognizes long ASCII texts several times as fast as the loop.
+  if (bytes > 16 && !notAscii.test(text)) return bytes;
   for (let at = 0; at < text.length; at += 1) {
     const unit = text.charCodeAt(at);
     if (unit < 0x80) continue;

@@ -53,7 +53,7 @@ export const httpTimeouts = {
  */
 export async function listen(address: string, tls?: TlsOptions): Promise<Server> {
   // An import of node:http also loads Node's WebSocket, which takes longer than Node's own start.
-  const http = process.getBuiltinModule?.('node:http') ?? (await import('node:http'));
+  const http = process.getBuiltinModule('node:http');
   const server =
     tls === undefined
       ? http.createServer(httpTimeouts)

@@ -6,7 +6,6 @@ const files = import.meta.glob([
   '../{lib,paper,determinism,codec,state-machine}/*.test.ts',
   // These tests need modules of Node.
   '!../state-machine/{command-at-the-call,realms}.test.ts',
-  '!../codec/buffer-polyfill.test.ts',
   '../clock/{clock,hidden-tab,turn-scheduler}.test.ts',
   '../storage/{group-commit,memory-store}.test.ts',
   '../network/{channel,memory}-network.test.ts',

@@ -95,5 +95,5 @@ function runToEnd(work: () => void): boolean {
 /** Whether a debugger can pause this process. Asking opens no session. */
 function isDebugged(): boolean {
   if (!globalThis.process?.features?.inspector) return false;
-  return process.getBuiltinModule?.('node:inspector').url() !== undefined;
+  return process.getBuiltinModule('node:inspector').url() !== undefined;
 }

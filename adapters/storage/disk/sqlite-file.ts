@@ -38,12 +38,12 @@ const outerFaults = { permission: 3, memory: 7, io: 10, full: 13, cantOpen: 14 }
 const readFaults = [266, 522, 8458];
 
 export function hasSqlite(): boolean {
-  return process.getBuiltinModule?.('node:sqlite') !== undefined;
+  return process.getBuiltinModule('node:sqlite') !== undefined;
 }
 
 /** Throws a ConfigError if the runtime has no SQLite. */
 export function sqliteFile(folder: string): OpenPageFile {
-  const sqlite = process.getBuiltinModule?.('node:sqlite') as Sqlite | undefined;
+  const sqlite = process.getBuiltinModule('node:sqlite') as Sqlite | undefined;
   if (sqlite === undefined) {
     const text =
       `it needs node:sqlite, which this runtime (Node ${process.versions.node}) lacks: use Node ` +
