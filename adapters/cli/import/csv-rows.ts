@@ -1,5 +1,5 @@
 /** Reads the rows of a CSV file that begins with the names of its columns. */
-import type { Options } from 'csv-parse';
+import type { Info, Options } from 'csv-parse';
 import { Parser } from 'csv-parse';
 import { parse } from 'csv-parse/sync';
 import { maxJsonBytes } from '../../key-value/json-text.js';
@@ -43,6 +43,7 @@ export interface CsvRow {
 /** Each character is one byte, so that invalid UTF-8 is found in its own row. */
 interface RawRow {
   readonly record: string[];
+  /** As in the file, without the line break at its end. */
   readonly raw: string;
 }
 
@@ -60,9 +61,12 @@ const quoteRule =
 const tooManyCells = `it has over ${maxCells} cells: look for a missing line break`;
 
 /** Excel reads the delimiter from such a first line. */
-const sepLine = /^sep=[,;\t|][\r\n]/;
+const sepLine = /^sep=[,;\t|]([\r\n]|$)/;
 
-/** Chooses the delimiter with which the header has the key's column, at best in the same case. */
+/**
+ * Chooses the delimiter with which the header has the key's column, at best in the same case. The
+ * parser's `delimiter_auto` counts characters instead, and splits a column of ids at each 0.
+ */
 export function dialectOf(head: string, key: string, nullText: string | undefined): Dialect {
   const text = head.replace(sepLine, '');
   const headerOf = (delimiter: string[]): string[] => {
@@ -94,50 +98,24 @@ export async function* csvRows(
   position: Position,
   keyOf: (names: readonly string[]) => Promise<string>,
 ): AsyncGenerator<CsvRow> {
-  let rowOf: ((row: RawRow) => CsvRow) | undefined;
+  let first: { readonly names: string[]; readonly header: Uint8Array } | undefined;
   for await (const rows of rawRows(input, dialect)) {
     for (const row of rows) {
-      const breaks = countOf(/\r\n?|\n/g, row.raw.replace(lastBreak, ''));
-      position.lastLine = position.line + breaks;
+      position.lastLine = position.line + countOf(/\r\n?|\n/g, row.raw);
       const isEmpty = row.record.every((cell) => /^[ \t]*$/.test(cell));
       if (!isEmpty && !(position.line === 1 && sepLine.test(row.raw))) {
-        if (rowOf === undefined) {
-          const names = namesOf(row);
-          checkHeader(names, await keyOf(names));
-          rowOf = readerOf(row, names, dialect);
-        } else yield rowOf(row);
+        const bytes = (): Uint8Array => Buffer.from(`${row.raw}\n`, 'latin1');
+        if (first === undefined) {
+          first = { names: namesOf(row), header: bytes() };
+          checkHeader(first.names, await keyOf(first.names));
+        } else {
+          const { names, header } = first;
+          yield { cells: () => cellsOf(row, names, dialect), bytes, header };
+        }
       }
       position.line = position.lastLine + 1;
     }
   }
-}
-
-/** Returns the reader of the rows below the header. */
-function readerOf(
-  first: RawRow,
-  names: readonly string[],
-  dialect: Dialect,
-): (row: RawRow) => CsvRow {
-  const header = lineOf(first, dialect);
-  return (row) => ({
-    cells: () => cellsOf(row, names, dialect),
-    bytes: () => lineOf(row, dialect),
-    header,
-  });
-}
-
-/** The parser's raw text lacks the space of a delimiter, so this puts it back. */
-function lineOf({ raw }: RawRow, { delimiter, isSpaced }: Dialect): Uint8Array {
-  const line = Buffer.from(`${raw.replace(lastBreak, '')}\n`, 'latin1');
-  if (!isSpaced) return line;
-  const spaced = Buffer.alloc(2 * line.length, ' ');
-  let [length, isInQuotes] = [0, false];
-  for (const byte of line) {
-    if (byte === '"'.charCodeAt(0)) isInQuotes = !isInQuotes;
-    spaced[length] = byte;
-    length += !isInQuotes && byte === delimiter.charCodeAt(0) ? 2 : 1;
-  }
-  return spaced.subarray(0, length);
 }
 
 /** Yields all rows before an invalid one, which the parser's own iterator would drop. */
@@ -146,28 +124,31 @@ async function* rawRows(
   { delimiter, isSpaced }: Dialect,
 ): AsyncGenerator<RawRow[]> {
   const rows: RawRow[] = [];
-  const keep = (row: unknown): undefined => void rows.push(row as RawRow);
+  // The parser's option `raw` would leave out the space of a delimiter.
+  let [unread, offset] = ['', 0];
+  const keep = (record: string[], { bytes }: Info): undefined => {
+    rows.push({ record, raw: unread.slice(0, bytes - offset).replace(lastBreak, '') });
+    [unread, offset] = [unread.slice(bytes - offset), bytes];
+  };
   const parser = new Parser({
     ...common,
     delimiter: isSpaced ? [`${delimiter} `, delimiter] : delimiter,
     encoding: 'latin1',
-    raw: true,
     on_record: keep,
   });
   // The callbacks get the same error.
   parser.on('error', () => undefined).resume();
   let cause: unknown;
-  let length = 0;
   for await (const chunk of input) {
+    unread += chunk.toString('latin1');
     cause = await new Promise((resolve) => parser.write(chunk, resolve));
     if (cause) break;
-    length = rows.length === 0 ? length + chunk.length : 0;
-    if (length > maxJsonBytes) {
+    yield rows.splice(0);
+    if (unread.length > maxJsonBytes) {
       throw new InputError(
         `it has over ${maxJsonBytes} bytes: look for a quote that is not closed`,
       );
     }
-    yield rows.splice(0);
   }
   cause ??= await new Promise((resolve) => parser.end((error?: Error) => resolve(error)));
   yield rows;
@@ -194,7 +175,7 @@ function checkHeader(names: readonly string[], key: string): void {
   }
 }
 
-/** Finds the quotes in the raw text: the parser's `cast` tells them, too, but is much slower. */
+/** Finds the quotes in the raw text: the parser's `cast` tells them, too, but is 8 times as slow. */
 function cellsOf({ record, raw }: RawRow, names: readonly string[], dialect: Dialect): Cells {
   if (record.length > maxCells) throw new InputError(tooManyCells);
   if (record.length !== names.length) {
@@ -205,6 +186,7 @@ function cellsOf({ record, raw }: RawRow, names: readonly string[], dialect: Dia
   const indented: string[] = [];
   let [start, isAllQuoted] = [0, true];
   const cells = record.map((bytes, at) => {
+    if (at > 0 && isSpaced && raw[start] === ' ') start += 1;
     const isQuoted = raw[start] === '"';
     start += bytes.length + (isQuoted ? countOf(/"/g, bytes) + 3 : 1);
     const cell = decoded(bytes);

@@ -86,6 +86,7 @@ function forEachField(text: string, visit: (name: string, from: number, to: numb
 /**
  * Finds the end of each object by its braces. `JSON.parse` checks what is between them. Outside of
  * an array, a broken row ends where a line begins with a brace that can't be a part of it.
+ * A streaming parser would end at the first invalid row, but `--missing` must go on after it.
  */
 class Splitter {
   private line = 1;

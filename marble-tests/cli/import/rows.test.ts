@@ -55,6 +55,9 @@ it.each<[string, object, string?]>([
   ['id,big,n\n7,9007199254740993,0.10000000000000001', { big: 9007199254740993n, n: 0.1 }],
   ['\ufeffsep=;\r\ntext; id ;is;\r\n;;;\r\n"a,\r\nb";7;FALSE;\r\n', { text: 'a,\r\nb', is: false }],
   ['id\tat\r7\t2026-03-04', { at: new Date('2026-03-04') }],
+  ['id|text\n7|a,b,c,d', { text: 'a,b,c,d' }],
+  ['text, id, nick, note\n a, 7, "NULL",""', { text: ' a', nick: 'NULL', note: '' }],
+  ['[{"id":7,"text":"a\ufeffb"},]', { text: 'a\ufeffb' }],
   ['id,text, at, n\n7, , , 1', { text: ' ', at: null, n: 1 }],
   ['id;n\n7;-1.234,5', { n: -1234.5 }, '--decimal ,'],
   ['id,n\n7,"1,234"', { n: 1234 }, '--decimal .'],
@@ -86,6 +89,8 @@ it.each<[string, object, string?]>([
 
 it.each([
   ['UTF-16', Buffer.from('\ufeffid\ttext\r\n7\té€', 'utf16le'), ''],
+  ['UTF-16 with two marks', Buffer.from('\ufeff\ufeff"id",text\n7,é€', 'utf16le').swap16(), ''],
+  ['UTF-8 by its mark', Buffer.from('\ufeff"id",text\n7,é€'), '--encoding latin1'],
   ['Windows-1252', Buffer.from('id,text\n7,é\x80', 'latin1'), '--encoding latin1'],
 ])('reads %s', async (_, file, flags) => {
   expect((await read(file, flags)).records).toEqual({ 7: { text: 'é€' } });
@@ -171,8 +176,8 @@ it('reads rows that chunks divide anywhere', async () => {
   }
 });
 
-it('stops reading a row at its limit', async () => {
-  expect((await read(`{"id":"${'x'.repeat(17 << 20)}`)).said).toContain('over 16777216 bytes');
+it.each(['{"id":"', 'id\n"'])('stops reading a row at its limit: %j', async (start) => {
+  expect((await read(`${start}${'x'.repeat(17 << 20)}`)).said).toContain('over 16777216 bytes');
 });
 
 it.each(['--types a=int', '--rename a', '--zone CET', '--encoding ansi'])('refuses %s', (flags) =>
