@@ -1,6 +1,7 @@
 /** Reads the lines of a file or a pipe, in bounded memory. */
 import { createReadStream } from 'node:fs';
-import { maxJsonBytes, textOf, utf16Decoder } from '../key-value/json-text.js';
+import { asUtf8, textOf } from '../codec/file-text.js';
+import { maxJsonBytes } from '../key-value/json-text.js';
 import { InputError } from './input.js';
 import { announceWait } from './output.js';
 
@@ -58,23 +59,4 @@ export async function* readLines(
     }
   }
   if (rest !== '') yield new RawLine(rest);
-}
-
-/** Windows PowerShell writes UTF-16. `encoding` applies to a file without a byte order mark. */
-export async function* asUtf8(
-  input: AsyncIterable<Buffer>,
-  encoding = 'utf-8',
-): AsyncGenerator<Buffer> {
-  let decoder: TextDecoder | null | undefined;
-  let head = Buffer.alloc(0);
-  for await (let chunk of input) {
-    if (decoder === undefined) {
-      chunk = head = Buffer.concat([head, chunk]);
-      if (head.length < 2) continue;
-      const isUtf8 = encoding === 'utf-8' || head.readUInt16BE() === 0xefbb;
-      decoder = utf16Decoder(head) ?? (isUtf8 ? null : new TextDecoder(encoding, { fatal: true }));
-    }
-    yield decoder ? Buffer.from(decoder.decode(chunk, { stream: true })) : chunk;
-  }
-  if (decoder !== null) yield decoder ? Buffer.from(decoder.decode()) : head;
 }

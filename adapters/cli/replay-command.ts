@@ -6,7 +6,7 @@ import type { RecordedInput } from '../trace/turn-text.js';
 import { summaryOf, textOfMessage } from '../trace/turn-text.js';
 import type { ReplayedTurn } from '../trace/replay.js';
 import { errorMessage } from '../errors.js';
-import { utf16Decoder } from '../key-value/json-text.js';
+import { lossyTextOf } from '../codec/file-text.js';
 import { stripControlCharsInLines } from '../codec/text.js';
 import { InputError, readAll } from './input.js';
 import { openInput } from './lines.js';
@@ -54,7 +54,8 @@ async function textOf(path: string): Promise<string> {
   const maxBytes = Math.min(Math.floor(getHeapStatistics().heap_size_limit / 2), 500 << 20);
   try {
     const bytes = await readAll(openInput(path), path, 'in this heap, a recording', maxBytes);
-    return (utf16Decoder(bytes) ?? new TextDecoder()).decode(bytes);
+    // A crash may have cut the last line within a character.
+    return lossyTextOf(bytes);
   } catch (cause) {
     if (cause instanceof InputError) throw cause;
     throw new InputError(`${path} can't be read: ${errorMessage(cause)}`, { cause });

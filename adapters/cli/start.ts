@@ -212,7 +212,9 @@ class ProgressReporter {
     this.term = term;
     if (this.hasPrintedOverview) {
       const process_ = `process ${this.pids.get(id)}`;
-      this.options.print(`${this.time()} ${styleText('bold', id)} leads in term ${term}: ${process_}\n`);
+      this.options.print(
+        `${this.time()} ${styleText('bold', id)} leads in term ${term}: ${process_}\n`,
+      );
     }
     this.printOverview();
   }
@@ -238,7 +240,9 @@ class ProgressReporter {
       retryDelayMs === null
         ? 'stopped on the dashboard, start it again there'
         : `it will be started again in ${retryDelayMs / 1000} s`;
-    this.options.print(`${this.time()} ${styleText('bold', id)} (process ${pid}) ${cause}; ${again}\n`);
+    this.options.print(
+      `${this.time()} ${styleText('bold', id)} (process ${pid}) ${cause}; ${again}\n`,
+    );
     this.printOverview();
   }
 

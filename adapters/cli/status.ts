@@ -73,9 +73,7 @@ export async function status(flags: StatusFlags): Promise<void> {
   const report$ = defer(() => clusterReport(nodes, timeoutMs, tls)).pipe(
     tap((report) => {
       endWait();
-      const text = json
-        ? `${JSON.stringify(report)}\n`
-        : formatReport(report, stdout.columns);
+      const text = json ? `${JSON.stringify(report)}\n` : formatReport(report, stdout.columns);
       stdout.write(isScreen ? onScreen(text) : text);
       const hasFailed = report.leader === null || isUnsafe(report.verdict);
       process.exitCode = hasFailed ? exitCodes.refused : exitCodes.done;

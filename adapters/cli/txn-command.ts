@@ -2,7 +2,8 @@
 import type { Command } from 'commander';
 import { errorMessage } from '../errors.js';
 import { TooLarge } from '../key-value/input.js';
-import { maxJsonBytes, parseJson, textOf } from '../key-value/json-text.js';
+import { textOf } from '../codec/file-text.js';
+import { maxJsonBytes, parseJson } from '../key-value/json-text.js';
 import type { TransactionRequest } from '../key-value/typed-transactions.js';
 import type { ClientFlags } from './client-commands.js';
 import { keyCommand } from './client-commands.js';

@@ -1,5 +1,4 @@
 /** Reads JSON as editors and shells save it, for HTTP and the command line. */
-import { isUtf8 } from 'node:buffer';
 import { limits } from '../store/index.js';
 import { TooLarge } from './input.js';
 
@@ -9,24 +8,7 @@ export const maxJsonBytes = 16 << 20;
 /** More than any transaction has. Parsing a million objects would take long, and fill the heap. */
 const maxItems = 16 * limits.steps;
 
-const utf8 = new TextDecoder();
 const [quote, backslash, comma, brace, bracket] = Buffer.from('"\\,{[');
-
-/** JSON begins with a byte order mark or with ASCII, so two bytes tell. Null: it is UTF-8. */
-export function utf16Decoder([first, second]: Uint8Array): TextDecoder | null {
-  const isBig = first === 0 ? second !== 0 : first === 0xfe && second === 0xff;
-  const isLittle = second === 0 ? first !== 0 : first === 0xff && second === 0xfe;
-  return isBig || isLittle
-    ? new TextDecoder(isBig ? 'utf-16be' : 'utf-16le', { fatal: true })
-    : null;
-}
-
-/** Throws a TypeError. */
-export function textOf(bytes: Uint8Array): string {
-  const decoder = utf16Decoder(bytes);
-  if (decoder === null && !isUtf8(bytes)) throw new TypeError('it is not UTF-8: convert the file');
-  return (decoder ?? utf8).decode(bytes);
-}
 
 /** Accepts the no-break spaces of text from a web page. Throws a SyntaxError or a TooLarge. */
 export function parseJson(text: string): unknown {

@@ -46,6 +46,15 @@ it.each([
   expect(transaction.mock.calls).toEqual([[{ operations: [put] }]]);
 });
 
+it.each([
+  ['a lone surrogate', Buffer.from('\ufeff{"key":"\ud800","value":""}', 'utf16le')],
+  ['half a character', Buffer.from(`\ufeff${good} `, 'utf16le').subarray(0, -1)],
+])('refuses UTF-16 with %s', async (_, bytes) => {
+  const transaction = vi.fn();
+  await expect(new Import({ transaction }).run(inputOf(bytes))).rejects.toThrow('utf-16le');
+  expect(transaction).not.toHaveBeenCalled();
+});
+
 it('skips expired keys, and sends large values one by one', async () => {
   const transaction = vi.fn();
   const job = new Import({ transaction });

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import type { TableSummary } from '../../app/admin/reads.js';
 import { AppError } from '../../app/wire/errors.js';
 import { stripControlChars, stripControlCharsInLines, table, toJson } from '../../codec/text.js';
-import { textOf } from '../../key-value/json-text.js';
+import { textOf } from '../../codec/file-text.js';
 import type { ClientFlags } from '../client-commands.js';
 import { client, keyCommand } from '../client-commands.js';
 import { InputError, valueOf } from '../input.js';

@@ -4,7 +4,7 @@ import type { Edit, Edited } from '../../app/admin/edits.js';
 import { adminCodes } from '../../app/admin/errors.js';
 import type { Row } from '../../app/admin/reads.js';
 import { parseRecord, recordText } from '../../app/admin/record-text.js';
-import { textOf } from '../../key-value/json-text.js';
+import { textOf } from '../../codec/file-text.js';
 import type { ClientFlags } from '../client-commands.js';
 import { InputError, UsageError } from '../input.js';
 import { writeOutput } from '../output.js';

@@ -1,17 +1,15 @@
 /** Reads certificates, keys and tokens as editors, shells and secret stores save them. */
 import { readFileSync, statSync } from 'node:fs';
+import { lossyTextOf } from '../../codec/file-text.js';
 
 /** A longer file of tokens or certificates is refused. */
 const maxBytes = 16 << 20;
 
-/** Windows PowerShell saves UTF-16. Drops byte order marks and zero-width spaces. */
+/** Comments may be in any encoding. Drops zero-width spaces, and the marks of joined files. */
 export function readSecretText(path: string): string {
   if (statSync(path).size > maxBytes)
     throw new Error(`it has over ${maxBytes} bytes: give another file`);
-  const bytes = readFileSync(path);
-  if (bytes[0] === 0xfe && bytes[1] === 0xff && bytes.length % 2 === 0) bytes.swap16();
-  const text = bytes.toString(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf16le' : 'utf8');
-  return text.replace(/^[\ufeff\u200b]+/gm, '');
+  return lossyTextOf(readFileSync(path)).replace(/^[\ufeff\u200b]+/gm, '');
 }
 
 /**

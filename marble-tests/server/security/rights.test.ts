@@ -66,8 +66,13 @@ describe('a file of tokens', () => {
     expect(() => ownerIn(text)).not.toThrow(token);
   });
 
-  it.each(['latin1', 'utf16le'] as const)('is refused in %s', (encoding) => {
-    expect(() => ownerIn('T web write café/', encoding)).toThrow('UTF-8');
+  it('refuses a prefix that is not UTF-8, but not such a comment', () => {
+    expect(() => ownerIn('T web write café/', 'latin1')).toThrow('UTF-8');
+    expect(ownerIn('# café\nT web write a # é', 'latin1')).toMatchObject({ prefixes: ['a'] });
+  });
+
+  it.each(['', '\ufeff'])('may be UTF-16 that begins with %j', (mark) => {
+    expect(ownerIn(`${mark}T web write café/`, 'utf16le')).toMatchObject({ prefixes: ['café/'] });
   });
 });
 
