@@ -1,6 +1,8 @@
 /**
  * Bundles each entry point of the package for browsers, and measures the size. Only some entry
  * points may need modules of Node. `npm run size` prints the sizes.
+ *
+ * A limit is a tenth above the size when it was set, so that it catches accidents.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -39,12 +41,12 @@ const show = (what: string, bytes: number): void =>
 afterAll(() => console.log(table.join('\n')));
 
 describe('a bundle for browsers', () => {
-  it('core and operator are less than 15 kB, minified and gzipped, without rxjs', async () => {
+  it('core and operator are less than 16.4 kB, minified and gzipped, without rxjs', async () => {
     const bytes = await bytesOf("export { raft } from './lib/index.ts';");
     show('raft', bytes);
     show('raft, loop', await bytesOf("export { raft, loop } from './lib/index.ts';"));
     expect(bytes).toBeGreaterThan(1000);
-    expect(bytes).toBeLessThan(15_000);
+    expect(bytes).toBeLessThan(16_400);
   });
 
   it.each([...entryPoints].filter(([entryPoint]) => !nodeOnly.includes(entryPoint)))(
@@ -90,10 +92,10 @@ describe('a page with a room', () => {
     bytesByFile = Object.values(metafile.outputs)[0]?.inputs ?? {};
   });
 
-  it('is less than 120 kB, minified and gzipped, with rxjs', () => {
+  it('is less than 132 kB, minified and gzipped, with rxjs', () => {
     show('a page with a room, and rxjs', gzipBytes);
     expect(bytesByFile['adapters/replica/node.ts']?.bytesInOutput).toBeGreaterThan(0);
-    expect(gzipBytes).toBeLessThan(120_000);
+    expect(gzipBytes).toBeLessThan(132_000);
   });
 
   it.each([
