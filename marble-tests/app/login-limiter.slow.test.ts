@@ -110,8 +110,8 @@ it('counts on each node while the leader lacks the command', async () => {
   const logins = await startLogins({ rateLimit }, quick);
   await logins.a.ask('sign-up/email', ann);
   const older = logins.login.addTo(team);
-  expect(older.procedures).toHaveProperty(['auth.count']);
-  for (const name of ['auth.count', '$auth.count']) Reflect.deleteProperty(older.procedures, name);
+  expect(older.procedures).toHaveProperty(['$auth.count']);
+  Reflect.deleteProperty(older.procedures, '$auth.count');
   const signIn = await restart(logins, older);
   for (const status of [200, 200, 200, 429]) expect(await signIn()).toBe(status);
 });
