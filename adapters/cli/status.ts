@@ -4,7 +4,9 @@ import { defer, fromEvent, lastValueFrom, merge, repeat, takeUntil, tap } from '
 import type { NodeId } from '../../lib/position.js';
 import type { DialTls } from '../network/websocket/options.js';
 import { distantConnectMs, isAccessFault } from '../rpc/node-connection.js';
+import { release } from '../replica/formats.js';
 import type { PendingWork } from '../replica/node-status.js';
+import { isOlder, oldestRelease } from '../replica/older-members.js';
 import type { NodeStatus } from '../replica/protocol.js';
 import type { MemberLimit } from '../replica/state/budget.js';
 import { stripControlChars, table, wrapped } from '../codec/text.js';
@@ -126,7 +128,8 @@ export async function clusterReport(
     const { id, pid, role, term, commit, applied, keys, bytes, reducer, archive } = status;
     const membership = membershipOf(id);
     const state = { keys, bytes, reducer, address, membership, reachable: true } as const;
-    return { id, pid, role, term, commit, applied, ...state, ...(archive && { archive }) };
+    const more = { release: releaseOf(status), ...(archive && { archive }) };
+    return { id, pid, role, term, commit, applied, ...state, ...more };
   });
   nodes.sort(byId);
   const denial = nodes.flatMap((node) => (node.reachable ? [] : node.error)).find(isAccessFault);
@@ -144,6 +147,10 @@ export async function clusterReport(
     ...(lowestLimit && { lowestLimit }),
     ...(work && { isHeld, work }),
   };
+}
+
+function releaseOf(status: NodeStatus): string {
+  return status.release ?? (isOlder(status) ? `before ${oldestRelease}` : oldestRelease);
 }
 
 /** Keeps one address for each process that answers, if possible the one that the members use. */
@@ -185,6 +192,7 @@ export function formatReport(
   const fitting = tables.find(isNarrow) ?? tables.at(-1) ?? '';
   const lines = [
     ...(lowestLimit ? [limitText(lowestLimit)] : []),
+    ...releaseLines(nodes),
     ...versionLines(nodes),
     ...nodes.flatMap(archiveLines),
   ].map((line) => wrapped(stripControlChars(line), width));
@@ -205,6 +213,13 @@ function workTable(work: readonly PendingWork[]): string {
     count.toLocaleString('en-US'),
   ]);
   return `\n${table([['work', 'pending or failed'], ...rows])}\n`;
+}
+
+/** Only if a node has another release than this program. */
+function releaseLines(nodes: readonly NodeReport[]): string[] {
+  const known = nodes.filter((node) => node.reachable).filter((node) => node.release);
+  if (known.every((node) => node.release === release)) return [];
+  return [`Releases of rxraft: ${known.map((node) => `${node.id} ${node.release}`).join(', ')}`];
 }
 
 /** Which version of the reducer is active, and why a newer one is not. */

@@ -65,6 +65,8 @@ const nodeStatus = v.object({
   cluster: v.string(),
   address: v.string(),
   pid: count,
+  /** Of rxraft, such as `0.9`. Release 0.8 reports none. */
+  release: v.optional(v.string()),
   role: v.picklist(['follower', 'candidate', 'leader']),
   term: count,
   leader: v.nullable(v.string()),

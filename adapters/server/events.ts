@@ -5,6 +5,7 @@ import type { NetworkEvent } from '../network/network.js';
 import { protocolVersion } from '../network/websocket/handshake.js';
 import type { UnreachablePeer } from '../replica/duties/address-book.js';
 import { conflictNotice, timeoutOption } from './monitoring/verdict.js';
+import { refusalOf } from '../replica/older-members.js';
 import type { DiskEvent } from '../replica/start/disk-check.js';
 import type { SecurityEvent } from './security/security.js';
 import { notMemberNotice } from '../replica/duties/membership-check.js';
@@ -28,6 +29,8 @@ export type HostEvent =
   | { readonly type: 'logConflict' }
   /** The cluster has a leader, but has not added this node, or has removed it. */
   | { readonly type: 'notMember' }
+  /** Another node runs a release before 0.8. This one ignores it until it is upgraded. */
+  | { readonly type: 'olderMember'; readonly id: NodeId }
   | DiskEvent
   | SecurityEvent
   | { readonly type: 'network'; readonly event: NetworkEvent };
@@ -44,6 +47,7 @@ export const warningEvents: readonly HostEvent['type'][] = [
   'diskReplaced',
   'logConflict',
   'notMember',
+  'olderMember',
   'certificateExpires',
   'certificateWarning',
   'certsRefused',
@@ -73,6 +77,8 @@ export function describeEvent(event: HostEvent, folder: string): string | null {
       return conflictNotice;
     case 'notMember':
       return notMemberNotice;
+    case 'olderMember':
+      return refusalOf([event.id]);
     case 'auditEnded':
       return `stopped the audit log: can't write ${event.path} (${event.cause})`;
     case 'certificateExpires': {

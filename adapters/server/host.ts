@@ -17,6 +17,7 @@ import { MemberLimits } from '../replica/duties/member-limits.js';
 import { clientExtensions } from '../replica/extensions.js';
 import { largeData } from '../replica/large-data.js';
 import type { Machine } from '../replica/machine.js';
+import { OlderMembers } from '../replica/older-members.js';
 import type { StartedNode } from '../replica/replica-node.js';
 import { mayHaveAddresses } from '../replica/requests/command-log.js';
 import type { Devices, NodeIdentity } from '../replica/options.js';
@@ -80,6 +81,7 @@ export class HostedNode implements StartedNode {
   private readonly notices: Notices;
   private readonly slowReads: SlowReads;
   private readonly guard: Guard<SnapshotFile>;
+  private readonly olderMembers: OlderMembers;
   /** Run in this order when the node has ended. */
   private readonly cleanups: (() => Promise<void> | void)[] = [() => this.security.close()];
   private hasReportedListening = false;
@@ -150,9 +152,15 @@ export class HostedNode implements StartedNode {
       switchMap(() => feed.frame$),
     );
     this.slowReads = new SlowReads(() => this.stopLeading(), this.node.scheduler);
+    const olderMembers = (this.olderMembers = new OlderMembers({
+      tracker: node.tracker,
+      askStatus: (each) => others.statusAt(others.addressOf(each) ?? ''),
+      onRefused: (each) => onEvent?.({ type: 'olderMember', id: each }),
+    }));
     this.guard = new Guard(this.node, {
       id,
       address,
+      olderMembers,
       initialVoters: (recovered) => initialVotersOf({ ...recovered, initialVoters }) ?? [],
       openStore: () => this.openStore(),
       others: () => others.all(),
@@ -168,6 +176,7 @@ export class HostedNode implements StartedNode {
       observedBy<SnapshotFile>(this.activity),
       this.guard.watch,
       this.guard.endIfSuperseded,
+      (view) => olderMembers.duty(view),
       (view) => notices.reportEvents(view),
       () =>
         onEach(diskSpace$(options.folder), (space) => {
@@ -279,7 +288,7 @@ export class HostedNode implements StartedNode {
     applied$.subscribe(() => Object.assign(recovered, { entries: null }));
     return {
       store,
-      network: (action$) => this.network(server, store)(action$),
+      network: (action$) => this.olderMembers.around(this.network(server, store))(action$),
       duties: [(view) => this.addresses.duty(view, recovered.entries), ...duties],
     };
   }
@@ -321,7 +330,7 @@ export class HostedNode implements StartedNode {
   }
 
   private get warnings(): Warnings {
-    const notices = [this.machine.status().notice, this.node.limitNotice];
+    const notices = [this.machine.status().notice, this.node.limitNotice, this.olderMembers.notice];
     return {
       application: notices.filter(Boolean).join('; ') || undefined,
       ...this.security.warnings,
@@ -383,7 +392,7 @@ export class HostedNode implements StartedNode {
       peers: (peer) => others.addressOf(peer),
       commands: batchCodec,
       snapshots: checkedSnapshots(snapshots, ({ notes }) => guard.log.onSnapshot(notes)),
-      lineage: guard,
+      lineage: this.olderMembers.handshake(guard),
       pingMs: scaled(defaultWaitsMs.ping),
       handshakeTimeoutMs: scaled(defaultWaitsMs.handshake),
       stallTimeoutMs: scaled(defaultWaitsMs.stall),

@@ -5,6 +5,7 @@ import type { NodeId } from '../../../lib/position.js';
 import { ChangeRefused } from '../../errors.js';
 import { abilities } from '../formats.js';
 import type { NodeStatus } from '../node-status.js';
+import { isOlder, refusalOf } from '../older-members.js';
 
 /** A node with this id must have answered at the address. */
 export function checkIdentity(
@@ -30,8 +31,11 @@ export function checkCluster({ id, voters }: NodeStatus, config: ClusterConfig):
   throw new ChangeRefused('wrongNode', `${id} has created a cluster of its own: ${hint}`);
 }
 
-/** A node that has answered must be able to read the log. */
+/** A node that has answered must have a supported release, and be able to read the log. */
 export function checkFormat(status: NodeStatus | null, logFormat = 0): void {
+  if (status !== null && isOlder(status)) {
+    throw new ChangeRefused('wrongNode', `the leader ${refusalOf([status.id])}`);
+  }
   if (status === null || abilities.logFormat(logFormat)(status)) return;
   const text = `${status.id} runs an older rxraft, which can't read the data: upgrade it first`;
   throw new ChangeRefused('wrongNode', text);

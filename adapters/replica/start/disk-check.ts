@@ -82,7 +82,7 @@ export class DiskCheck<S = unknown> {
   /**
    * Resolves with the open store when the node may take part, or with null if `stop$` emits first.
    * Rejects with a StoreError, and with a ConfigError if another node with this id runs, or
-   * if the others have another history.
+   * if the others have another history or an older release.
    */
   async open(): Promise<StartStore<S> | null> {
     for (;;) {
@@ -109,7 +109,7 @@ export class DiskCheck<S = unknown> {
 
   /** Repeats rounds of questions until there is an outcome. Null: the node was stopped. */
   private async check(store: StartStore<S>): Promise<Outcome | null> {
-    const { stop$, onEvent } = this.options;
+    const { stop$, onEvent, olderMembers } = this.options;
     const stopped$ = stop$.pipe(map(() => null));
     // Only waits are interrupted: a write must not continue after the folder was released.
     const unlessStopped = <T>(wait: ObservableInput<T>): Promise<T | null> =>
@@ -121,6 +121,8 @@ export class DiskCheck<S = unknown> {
       const stretch = Math.min(round, maxStretch);
       const answers = await unlessStopped(this.ask(store, state, stretch));
       if (answers === null) return null;
+      const answering = answers.peers.map(({ id }) => id);
+      olderMembers?.check(state.config, answering);
       const { state: next, step } = decide(state, answers, performance.now() - begin);
       state = next;
       switch (step.type) {

@@ -7,6 +7,7 @@ import { ConfigError } from '../../../lib/config.js';
 import type { LogIndex, LogPosition, NodeId, Term } from '../../../lib/position.js';
 import type { NodeAnswer, NodeRequest, NodeStart, NodeStatus, Standing } from '../protocol.js';
 import type { Failure } from '../../rpc/protocol.js';
+import type { OlderMembers } from '../older-members.js';
 import { KnownDisks } from './known-disks.js';
 import type { Answers, Peer } from './rules.js';
 import { votersOf } from './rules.js';
@@ -34,6 +35,8 @@ export interface StartExchangeOptions {
   readonly history: () => string | null;
   /** The newest one in the log of this node. */
   readonly incarnationOf: (id: NodeId) => LogIndex;
+  /** Only a node with a port has it. */
+  readonly olderMembers?: Pick<OlderMembers, 'onStatus' | 'check'>;
   /** Asks the node at an address. Never rejects. */
   readonly ask: (
     address: string,
@@ -172,16 +175,18 @@ export class StartExchange {
   ): Promise<readonly Peer[]> {
     const { self } = this;
     if (self === null) return [];
+    const { history, olderMembers } = this.options;
     const skip = (id: NodeId): [] => {
       this.foreign.push(id);
       return [];
     };
     const answers = [...addresses].map(async ([address, id]) => {
       // Ask for the history first: nodes of two histories must not compare their disks.
-      if (this.options.history() !== null) {
+      if (history() !== null || olderMembers) {
         const status = await this.statusAt(address, timeoutMs);
         if (status === null) return [];
         if (this.isForeign(status)) return skip(status.id);
+        olderMembers?.onStatus(status);
       }
       const answer = await this.options.ask(address, { type: 'start', ...self }, timeoutMs);
       if (!('type' in answer)) return [];

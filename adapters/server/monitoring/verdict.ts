@@ -5,6 +5,7 @@
 import type { Role } from '../../../lib/action.js';
 import type { LogIndex, NodeId, Term } from '../../../lib/position.js';
 import type { Health } from '../../replica/health.js';
+import { isOlder, oldestRelease } from '../../replica/older-members.js';
 import { safetyFaultOf } from './safety.js';
 
 export { conflictNotice } from './safety.js';
@@ -248,7 +249,9 @@ function problemOf(
   const cause = slownessOf(report) ?? blockerOf(report);
   if (cause !== null) return cause;
   if (report.health?.isLoading) return 'is loading its state';
-  return report.leader === leader ? null : `does not follow ${leader}: check the network`;
+  if (report.leader === leader) return null;
+  if (isOlder(report)) return `runs a release before ${oldestRelease}`;
+  return `does not follow ${leader}: check the network`;
 }
 
 /** Why a node is slow, or null. */
