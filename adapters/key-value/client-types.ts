@@ -133,8 +133,8 @@ export interface Listing<Key, Value> extends Page<Key, Value> {
 }
 
 /**
- * Adds order, revisions, transactions and expiry. While a member runs a release without them, they
- * reject with a NotApplied.
+ * Adds order, revisions, transactions and expiry. A new store activates them when all members have
+ * answered its leader. Until then they reject with a NotApplied.
  */
 export interface KeyValueStore<Key, Value> extends KeyValueClient<Key, Value> {
   /** Rejects with a LeaseEnded if its lease has ended. */

@@ -104,15 +104,11 @@ export type NodeAnswer =
       /** A committed entry that it lacks. Not sent for an outdated disk. */
       readonly missing?: LogPosition | null;
       readonly knownAddress: string | null;
-      /** Not sent by older nodes. */
+      /** Not sent for an outdated disk. */
       readonly standing?: Standing;
     } & NodeStart)
   /** The new entry is committed. */
-  | ({
-      readonly type: 'barrier';
-      readonly isMember: boolean;
-      readonly logsIncarnations?: boolean;
-    } & LogPosition)
+  | ({ readonly type: 'barrier'; readonly isMember: boolean } & LogPosition)
   | ReplicaUpdate;
 
 /** The next piece of the state at `index`. */
@@ -375,13 +371,8 @@ function fieldsOfAnswer(answer: NodeAnswer): readonly unknown[] {
       return [20, disk, knownAddress, ...fieldsOfStart(answer)];
     }
     case 'barrier':
-      return [
-        21,
-        answer.index,
-        answer.term,
-        answer.isMember,
-        ...(answer.logsIncarnations ? [true] : []),
-      ];
+      // Without the last field, a node of 0.8 would not have its incarnation logged.
+      return [21, answer.index, answer.term, answer.isMember, true];
   }
 }
 
@@ -413,13 +404,7 @@ function answerOf([kind, first, ...fields]: readonly unknown[]): NodeAnswer {
   }
   if (isIndex(first)) {
     if (kind === 21 && isIndex(second)) {
-      return {
-        type: 'barrier',
-        index: first,
-        term: second,
-        isMember: fields[1] === true,
-        ...(fields[2] === true && { logsIncarnations: true }),
-      };
+      return { type: 'barrier', index: first, term: second, isMember: fields[1] === true };
     }
     if (kind === 2) return { type: 'readIndex', index: first };
     const version = kind === 3 ? 1 : fields[2];

@@ -178,15 +178,11 @@ export class ReplicaNode {
   }
 
   /** The answers to a request that has many: `watch`, `subscribe`, `backup`. Null for others. */
-  watch(
-    request: NodeRequest,
-    signal: AbortSignal,
-    acceptsBacklog = false,
-  ): AsyncIterable<NodeAnswer> | null {
+  watch(request: NodeRequest, signal: AbortSignal): AsyncIterable<NodeAnswer> | null {
     const { machine } = this.options;
     const backup = (): Iterable<Bytes> => this.parts.replicated.snapshot();
     const isLoaded = this.running !== null && this.tracker.isLoaded;
-    const answering = { node: this, machine, backup, isLoaded, acceptsBacklog };
+    const answering = { node: this, machine, backup, isLoaded };
     return this.extensions.watches?.answersTo(request, answering, signal) ?? null;
   }
 

@@ -51,7 +51,7 @@ export interface CurrentConfig {
 export interface StateChecksum {
   readonly index: LogIndex;
   readonly checksum: number;
-  /** Unlike the checksum, it ignores the order of keys. Nodes of earlier releases have none. */
+  /** Unlike the checksum, it ignores the order of keys. Not every machine has one. */
   readonly fingerprint?: number | undefined;
 }
 

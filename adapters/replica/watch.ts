@@ -41,8 +41,6 @@ interface Answering {
   readonly backup: () => Iterable<Uint8Array>;
   /** Whether the node runs, and has loaded its state. */
   readonly isLoaded: boolean;
-  /** Whether the client accepts commands during a snapshot. */
-  readonly acceptsBacklog: boolean;
 }
 
 /** The answers to a request that has many. Null for others. */
@@ -75,7 +73,7 @@ async function* heldUntil<T>(
 
 function changesFor(
   request: NodeRequest,
-  { node, machine, acceptsBacklog }: Answering,
+  { node, machine }: Answering,
   signal: AbortSignal,
 ): AsyncIterable<NodeAnswer> | null {
   if (request.type !== 'watch' && request.type !== 'subscribe') return null;
@@ -90,7 +88,7 @@ function changesFor(
     confirm: () => readOn(node),
     snapshot: () => machine.snapshot(false),
     version: () => machine.format.version(),
-    maxBacklogBytes: acceptsBacklog ? 128 << 20 : 0,
+    maxBacklogBytes: 128 << 20,
   };
   if (request.type === 'watch') return replicaUpdates(source, request.after, signal);
   const { queries } = machine;

@@ -179,10 +179,7 @@ export class RpcClient<Request, Answer extends Typed> {
     call.id = requests.enqueue(call.request, (received, id) => {
       requests.cancel(id);
       call.connection = null;
-      const outcome =
-        received instanceof ConnectionLost
-          ? connection.outcomeOf(call.request, received)
-          : received;
+      const outcome = received instanceof ConnectionLost ? lostOutcome(received) : received;
       const answer = finalAnswer(
         this.protocol,
         call,

@@ -13,8 +13,7 @@ import type { Identity } from './identity.js';
 import { encodeIdentity } from './identity.js';
 import { RequestManager } from './request-manager.js';
 import type { Failure, Protocol, Typed } from './protocol.js';
-import { clientPath, clientQuery, encodeRequest } from './protocol.js';
-import { lostOutcome } from './retry.js';
+import { clientPath, clientQuery } from './protocol.js';
 
 /** The part of `WebSocket` that a connection uses. */
 export interface WebSocketLike {
@@ -144,14 +143,8 @@ export interface Connection<Request, Answer extends Typed> {
   close(cause?: string): void;
 }
 
-/**
- * `denied`: the node does not admit this client. `silent`: it did not react in time. `tooLarge`: it
- * reads no frame above `maxFrameBytes`.
- */
-type Ending = 'denied' | 'silent' | 'tooLarge' | 'closed';
-
-/** A close code of RFC 6455 §7.4.1. */
-const messageTooBig = 1009;
+/** `denied`: the node does not admit this client. `silent`: it did not react in time. */
+type Ending = 'denied' | 'silent' | 'closed';
 
 /** Maximum length of the reason in the error when a node refuses the connection. */
 const maxReasonLength = 500;
@@ -209,15 +202,6 @@ export class SocketConnection<Request, Answer extends Typed> {
     return { type: 'refused', reason: 'overloaded', text };
   }
 
-  /** The outcome of a request that was pending when the connection ended. */
-  outcomeOf(request: Request, lost: ConnectionLost): Failure {
-    if (this.ending !== 'tooLarge') return lostOutcome(lost);
-    const { length } = encodeRequest(this.protocol, { id: 1, forwarded: false, request });
-    if (length <= this.protocol.maxFrameBytes) return lostOutcome(lost);
-    const text = `${length} bytes are too many for ${this.address}: split the command, or upgrade`;
-    return { type: 'refused', reason: 'tooLarge', text };
-  }
-
   ask(request: Request, who?: Identity): Promise<Answer | Failure> {
     const { overload } = this;
     if (overload !== null) return Promise.resolve(overload);
@@ -250,14 +234,8 @@ export class SocketConnection<Request, Answer extends Typed> {
       if (isNodeSocket(socket) && message !== '') this.close(dialer.explain?.(message) ?? message);
       else this.close(this.requests.isHeld ? noConnection : 'the connection failed');
     };
-    socket.onclose = ({ code, reason }: { readonly code: number; readonly reason: string }) => {
-      // With a newer node, the code comes from a proxy, whose limit is unknown.
-      const isTooLarge = code === messageTooBig && !this.requests.hasHistoryReport;
-      this.close(
-        reason || `the connection was closed (${code})`,
-        isTooLarge ? 'tooLarge' : 'closed',
-      );
-    };
+    socket.onclose = ({ code, reason }: { readonly code: number; readonly reason: string }) =>
+      this.close(reason || `the connection was closed (${code})`);
     if (isNodeSocket(socket)) {
       socket.on('pong', () => (this.frames += 1));
       socket.on('upgrade', (response) => (this.tcpSocket = response.socket));

@@ -1,7 +1,7 @@
 /** Keeps a client in one history, and decides when another one has replaced it. */
 import { isLaterRestore } from './history.js';
 
-/** The part of one connection. Nodes of older versions ignore it. */
+/** The part of one connection. */
 export interface HistoryCheck {
   /** A node refuses all requests unless it has this history. Null: any. */
   readonly expected: string | null;

@@ -7,7 +7,7 @@
  *     node      [id, 0, …fields]             an answer; answers come in any order
  *     node      [id, 1, reason, text]        refused: certainly not done
  *     node      [id, 2, text]                unknown: done or not done
- *     node      [bytes, bytes, …]            a batch of encoded answers, if the client asked for it
+ *     node      [bytes, bytes, …]            a batch of encoded answers
  *     node      [0, 2, history]              its history, once, if the client asked for it
  *
  * All frames are MessagePack, on WebSockets at the path `/client`. Raft messages use another path
@@ -32,10 +32,10 @@ export const clientPath = '/client';
 export const historyReportId = 0;
 
 /**
- * The query of a client's URL. `cluster`: nodes of other clusters refuse the connection. `batches`:
- * the client reads batches of answers. Older clients don't, and older nodes send none. `backlog`:
- * an observer accepts commands between the pieces of a snapshot. Older ones would lose them.
+ * The query of a client's URL. `cluster`: nodes of other clusters refuse the connection.
  * `history`: the node reports its history, and refuses requests unless it is this one, or empty.
+ * A node of 0.8 needs `batches` to send batches of answers, and `backlog` to send commands between
+ * the pieces of a snapshot.
  */
 export function clientQuery(
   cluster: string | undefined,
@@ -53,19 +53,12 @@ export function clientQuery(
 export interface ClientQuery {
   readonly cluster: string | null;
   readonly history: string | null;
-  readonly readsBatches: boolean;
-  readonly acceptsBacklog: boolean;
 }
 
 /** Reads what `clientQuery` has written into a URL. */
 export function parseClientQuery(url = ''): ClientQuery {
   const query = new URLSearchParams(url.split('?')[1]);
-  return {
-    cluster: query.get('cluster'),
-    history: query.get('history'),
-    readsBatches: query.has('batches'),
-    acceptsBacklog: query.has('backlog'),
-  };
+  return { cluster: query.get('cluster'), history: query.get('history') };
 }
 
 /** Requests or answers in one frame. A longer batch of requests closes its connection. */

@@ -34,8 +34,6 @@ export class RequestManager<Request, Answer extends Typed> {
   isOpen = true;
   /** While the socket opens, requests stay unsent. */
   isHeld = false;
-  /** Nodes that keep no notes never report their history. */
-  hasHistoryReport = false;
   /** Bytes of the requests that wait for the end of the turn. */
   pendingBytes = 0;
   private listeners = new Map<number, Listener<Answer>>();
@@ -82,10 +80,9 @@ export class RequestManager<Request, Answer extends Typed> {
 
   onFrame(frame: Uint8Array): void {
     for (const { id, answer } of decodeAnswers(this.protocol, frame)) {
-      if (id === historyReportId && isFailure(answer)) {
-        this.hasHistoryReport = true;
+      if (id === historyReportId && isFailure(answer))
         this.options.history?.onReported(answer.text);
-      } else this.listeners.get(id)?.(answer, id);
+      else this.listeners.get(id)?.(answer, id);
     }
   }
 

@@ -57,8 +57,6 @@ export class ServerConnection<Request, Answer extends Typed> {
   private unsent: Uint8Array[] = [];
   /** Requests that wait for room, in order. The socket is paused meanwhile, which limits them. */
   private held: Received<Request>[] = [];
-  /** The maximum bytes of a batch. 0 if the client can't read batches. */
-  private readonly batchBytes: number;
   /** Bytes of buffered answers, with their overhead. */
   private unreadBytes = 0;
   /** Bytes of answers that were dropped since the buffer was last empty. */
@@ -79,8 +77,6 @@ export class ServerConnection<Request, Answer extends Typed> {
   ) {
     this.client = clientOf(who, request.socket);
     this.query = parseClientQuery(request.url);
-    const { readsBatches } = this.query;
-    this.batchBytes = readsBatches ? Math.min(maxAnswerBatchBytes, this.maxAnswerBytes) : 0;
     const { pingMs = 10_000 } = options;
     const heartbeat = pulse(socket, request.socket, {
       pingMs,
@@ -167,7 +163,7 @@ export class ServerConnection<Request, Answer extends Typed> {
       this.send(id, isRefused ? this.overloaded('unread answers') : answer, isExcused);
     };
     try {
-      const stream = this.options.watch?.(request, this.disconnected.signal, who, this.query);
+      const stream = this.options.watch?.(request, this.disconnected.signal, who);
       if (!stream) this.answer(asked, bytes, who, reply);
       else this.sendAll(id, stream).then(reply, (error: unknown) => reply(failed(error)));
     } catch (error) {
@@ -297,7 +293,7 @@ export class ServerConnection<Request, Answer extends Typed> {
 
   /** Sends all answers of one turn in one write. */
   private flush(): void {
-    const batches = batchesOf(this.unsent, this.batchBytes);
+    const batches = batchesOf(this.unsent, Math.min(maxAnswerBatchBytes, this.maxAnswerBytes));
     this.unsent = [];
     this.request.socket.cork();
     for (const batch of batches) {

@@ -4,7 +4,7 @@ import type { Observable } from 'rxjs';
 import type { Admission } from './admission.js';
 import type { OnAnswer } from './forwarding.js';
 import type { Identity } from './identity.js';
-import type { ClientQuery, Protocol, Typed } from './protocol.js';
+import type { Protocol, Typed } from './protocol.js';
 
 /** Limits for the clients of a node. One client can take half of each: see `FairLimit`. */
 export interface RpcServerLimits {
@@ -54,7 +54,6 @@ export interface RpcServerOptions<Request, Answer extends Typed> {
     request: Request,
     signal: AbortSignal,
     who: Identity,
-    query: ClientQuery,
   ) => AsyncIterable<Answer> | null;
   /** Who has opened a connection; null refuses it. Default: every client has all rights. */
   readonly identify?: (request: IncomingMessage) => Identity | null;

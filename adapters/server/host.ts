@@ -207,7 +207,6 @@ export class HostedNode implements StartedNode {
       const answer = refusal ?? this.withheld(who, request) ?? given;
       if (begin !== null) metrics.onAnswer(type, begin, answer);
       if (!isForwarded) security.record(who, request, answer);
-      if (request.type === 'barrier') guard.start.onBarrierAnswer(request.id, answer);
       onAnswer(withCause(answer, this.node.tracker));
     };
     if (refusal !== null) {
@@ -221,9 +220,8 @@ export class HostedNode implements StartedNode {
     request: NodeRequest,
     who: Identity,
     signal: AbortSignal,
-    acceptsBacklog = false,
   ): AsyncIterable<NodeAnswer> | null {
-    const answers = this.node.watch(request, signal, acceptsBacklog);
+    const answers = this.node.watch(request, signal);
     if (answers === null || this.security.refuse(who, request) !== null) return null;
     if (this.withheld(who, request) !== null) return null;
     this.security.record(who, request, null);

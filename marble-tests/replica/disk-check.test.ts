@@ -2,12 +2,10 @@
 import { NEVER, ReplaySubject, Subject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { inlineSnapshots } from '../../adapters/codec/snapshot-store.js';
-import type { NodeAnswer } from '../../adapters/replica/protocol.js';
 import type { DiskCheckOptions } from '../../adapters/replica/start/disk-check.js';
 import { DiskCheck } from '../../adapters/replica/start/disk-check.js';
 import type { StartStore } from '../../adapters/replica/start/start-store.js';
 import { viewsOf } from '../../adapters/replica/start/start-store.js';
-import type { Failure } from '../../adapters/rpc/protocol.js';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
 import { reply } from '../../adapters/testing/alphabet.js';
 import { clusterOf, toDemoted } from '../../lib/cluster-config.js';
@@ -107,19 +105,6 @@ it.each([
   disks.onReply(reply('c', 2), last);
   const answer = (await start()).exchange.answer({ ...startOfC, term, lastIndex });
   expect(answer).toMatchObject({ isOutdated, mayBeCopy: false, missing: null });
-});
-
-it.each<[NodeAnswer | Failure, boolean]>([
-  [{ type: 'barrier', term: 1, index: 6, isMember: true }, false],
-  [{ type: 'refused', reason: 'noLeader', text: '' }, true],
-])('after the answer %j to a barrier, its disk is outdated: %s', async (answer, isOutdated) => {
-  const check = await start();
-  const last = { term: 1, index: 5 };
-  check.exchange.disks.onReply(reply('c', 1, { last }), last);
-  check.onBarrierAnswer('c', answer);
-  // Earlier versions report the index of their empty log.
-  const empty = { ...startOfC, term: 1, lastIndex: 0 };
-  expect(check.exchange.answer(empty)).toMatchObject({ isOutdated });
 });
 
 it('a node that starts drops the saved positions of removed members', async () => {

@@ -22,7 +22,7 @@ function lead(writes: readonly (typeof batch)[], member: Partial<NodeStatus> = {
   const logged: unknown[] = [];
   const notes = new Map<string, string>();
   const tracker = new StatusTracker('a');
-  const status = { keepsNotes: true, leader: 'a', term: 2, applied: 4, ...member };
+  const status = { leader: 'a', term: 2, applied: 4, ...member };
   const naming = new HistoryNaming({
     tracker,
     scheduler: asyncScheduler,
@@ -57,7 +57,6 @@ it.each([
 it.each([
   ['is named once', {}, [random]],
   ['keeps the identity that a member has', { history: 'kept' }, ['kept']],
-  ['waits for a member of an older version', { keepsNotes: undefined }, []],
   ['waits for a member that is behind', { applied: 3 }, []],
   ['ignores a node that follows another leader', { leader: 'c', history: 'other' }, []],
 ])('an older log %s', async (_, member, expected) => {

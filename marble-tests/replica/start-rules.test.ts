@@ -62,7 +62,7 @@ it.each<[string, Peer[], object]>([
   ['a voter is silent', [peer('b')], { ...barrier, reason: { missing: ['c'] } }],
   ['a voter still writes', [peer('b'), peer('c', { last: null })], barrier],
   ['a leader works', [peer('b'), peer('c', { phase: 'leading' })], barrier],
-  ['an older node may lead', [peer('b'), { ...peer('c'), standing: undefined } as never], barrier],
+  ['a voter reports no log', [peer('b'), { ...peer('c'), standing: undefined } as never], barrier],
   ['all answer', [peer('b', { last: longer }), peer('c')], { term: 3, last: longer }],
   ['the last leader answers', [peer('b', { last: longer, ledTerm: 2 })], { last: longer }],
   ['an earlier leader answers', [peer('b', { ledTerm: 1 })], barrier],

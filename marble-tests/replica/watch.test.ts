@@ -185,7 +185,6 @@ it.each([
     `piece 1, piece 1, last 1, piece ${3 * maxBatches + 4}`,
   ],
   ['stops at the limit of the backlog', 1, 1, 'piece 1, entries, piece 1, last 1, entries'],
-  ['sends only pieces to an older client', 1, 0, 'piece 1, piece 1, last 1, entries'],
 ])('during a snapshot, a node %s', async (_, entriesPerPiece, maxBacklogBytes, expected) => {
   const source = new Source(1);
   source.maxBacklogBytes = maxBacklogBytes;

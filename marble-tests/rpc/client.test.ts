@@ -159,10 +159,3 @@ it('repeats a command of unknown outcome while the node is overloaded', async ()
   expect(await dispatch('x')).toBe(1);
   close();
 });
-
-it('refuses only the command that is too long for an older node', async () => {
-  const { dispatch, close } = connect([await serve(() => done)]);
-  const outcomes = await Promise.allSettled([dispatch('x'.repeat(3e6)), dispatch('y')]);
-  expect(outcomes).toMatchObject([{ reason: { outcome: 'notApplied' } }, { value: 1 }]);
-  close();
-});

@@ -14,7 +14,6 @@ import type { RpcServerLimits, RpcServerOptions } from '../../adapters/rpc/serve
 import { rpcServer } from '../../adapters/rpc/server.js';
 import type { RpcRequest } from '../../adapters/rpc/protocol.js';
 import {
-  decodeAnswer,
   decodeAnswers,
   encodeBatch,
   encodeRequest as encode,
@@ -209,13 +208,12 @@ describe('a batch', () => {
   });
 
   it.each([
-    ['one frame', '/client?batches=1', 1, [[1, 2, 3]]],
-    ['a frame each, for an older client', '/client', 1, [[1], [2], [3]]],
-    ['frames of at most 64 KiB', '/client?batches=1', 30_000, [[1, 2], [3]]],
-    ['a frame each, if they are long', '/client?batches=1', 100_000, [[1], [2], [3]]],
-  ])('gets its answers in %s', async (_, path, valueBytes, expected) => {
+    ['one frame', 1, [[1, 2, 3]]],
+    ['frames of at most 64 KiB', 30_000, [[1, 2], [3]]],
+    ['a frame each, if they are long', 100_000, [[1], [2], [3]]],
+  ])('gets its answers in %s', async (_, valueBytes, expected) => {
     await open({ answer: async () => valueReply(new Uint8Array(valueBytes)) });
-    const socket = new WebSocket(`ws://${address}${path}`, protocol.name);
+    const socket = new WebSocket(`ws://${address}/client`, protocol.name);
     sockets.push(socket);
     await once(socket, 'open');
     const frames: number[][] = [];
@@ -469,7 +467,7 @@ describe('a limit', () => {
     await new Promise((resolve) => socket.on('open', resolve));
     const types: string[] = [];
     socket.on('message', (frame: Buffer) => {
-      types.push(decodeAnswer(protocol, frame).answer.type);
+      types.push(...decodeAnswers(protocol, frame).map(({ answer }) => answer.type));
     });
     socket.pause();
     socket.send(encodeRequest({ id: 0, forwarded: false, request: get }));

@@ -37,7 +37,7 @@ export async function listRange({ query }: RouteRequest, store: ClientStore): Pr
   const result = await read(await continued(list, read));
   const { entries, cursor: whole } = json.page(result);
   const cursor = whole && (await shortCursor(whole, list, read));
-  const history = store.history?.() ?? undefined;
+  const history = store.history() ?? undefined;
   return jsonReply(200, { entries, cursor, revision: result.revision, history });
 }
 

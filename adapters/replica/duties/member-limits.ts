@@ -45,7 +45,7 @@ const askEveryMs = 5000;
 const answerMs = 500;
 
 export class MemberLimits {
-  /** Of the other members that answer. Null: one reports none, as those of earlier releases do. */
+  /** Of the other members that answer. Null: one reports none, because it has no limit. */
   private readonly known = new Map<NodeId, MemberLimit | null>();
   /** The voters whose first answer the writes wait for. Null until this node asks as the leader. */
   private awaited: Set<NodeId> | null = null;

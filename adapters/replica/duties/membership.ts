@@ -384,7 +384,7 @@ function notTaken(reason: Refused['reason']): ChangeRefused {
   return new ChangeRefused('changeInProgress', text);
 }
 
-/** Clients of earlier releases could not decode a new reason. */
+/** Clients of 0.8 could not decode a new reason. */
 function tooSmall(text: string): ChangeRefused {
   return new ChangeRefused('wrongNode', text);
 }

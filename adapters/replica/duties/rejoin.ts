@@ -89,7 +89,7 @@ export class Barriers {
     if (tracker.current.term !== term) throw new NotApplied('the term has changed: try again');
     const index = (this.lastIndex = stateMachine.appliedIndex);
     const member = isMember(tracker.current.config, asking);
-    return { type: 'barrier', term, index, isMember: member, logsIncarnations: true };
+    return { type: 'barrier', term, index, isMember: member };
   }
 
   /** The entry changes nothing: it repeats the address of this node. */

@@ -16,7 +16,6 @@ import type { Recovered } from '../../../lib/config.js';
 import { ConfigError } from '../../../lib/config.js';
 import type { LogIndex, NodeId } from '../../../lib/position.js';
 import { comparePositions, origin } from '../../../lib/position.js';
-import type { Failure } from '../../rpc/protocol.js';
 import type { NodeAnswer } from '../protocol.js';
 import { sameIncarnation } from './incarnations.js';
 import type { Answers, Peer, StartState, Waiting } from './rules.js';
@@ -99,14 +98,6 @@ export class DiskCheck<S = unknown> {
     }
   }
 
-  /**
-   * After a barrier, drops what that node had acknowledged: an older rxraft would otherwise request
-   * barriers without end.
-   */
-  onBarrierAnswer(id: NodeId, answer: NodeAnswer | Failure): void {
-    if (answer.type === 'barrier') this.exchange.disks.onBarrier(id);
-  }
-
   /** Repeats rounds of questions until there is an outcome. Null: the node was stopped. */
   private async check(store: StartStore<S>): Promise<Outcome | null> {
     const { stop$, onEvent, olderMembers } = this.options;
@@ -145,15 +136,13 @@ export class DiskCheck<S = unknown> {
           await store.voteMarks?.setTailBound(step);
           return 'reopen';
         case 'askForBarrier': {
-          // An older leader is not known as one, and refuses a request with an incarnation.
           const keepsVote = state.disk === 'own' && answers.peers.some(leads);
           const barrier = await unlessStopped(
             this.barrier(answers.peers, stretch, keepsVote ? sameIncarnation : undefined),
           );
           if (barrier === null) break;
           // After a cut tail, the disk keeps its incarnation.
-          const isNew =
-            state.disk !== 'own' && barrier.logsIncarnations === true && store.voteMarks;
+          const isNew = state.disk !== 'own' && store.voteMarks;
           if (!isNew) {
             return this.readmit(
               store,

@@ -54,12 +54,6 @@ export class KnownDisks {
     this.advance(leader, { term, index, wasLeader: true });
   }
 
-  /** Forgets what the node has acknowledged: a majority of the others has all committed entries. */
-  onBarrier(id: NodeId): void {
-    const log = this.store.peerLogs.get(id);
-    if (log !== undefined) this.store.peerLogs.set(id, { ...log, ...emptyLog });
-  }
-
   /** Drops what is saved about removed members. */
   dropNonMembers(members: readonly NodeId[]): void {
     const { peerLogs } = this.store;

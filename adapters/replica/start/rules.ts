@@ -38,8 +38,6 @@
  *   system, or a write of the last 100 ms before a crash that reads as nothing but zeros.
  * - Two processes of one incarnation that never answer each other: a cloned volume, a copy without
  *   which no leader was elected, or two empty disks of one id before the first election.
- * - Nodes from before incarnations and histories: they neither log nor check them. Rule 4 knows
- *   only the length of their logs, so it first waits for a leader among them.
  * - In a `customReplica`, a replaced process that runs on, and other histories.
  */
 import type { ClusterConfig } from '../../../lib/cluster-config.js';
@@ -133,7 +131,7 @@ export function decide(
     checkDisk(state, answers.peers) ??
     checkLostDisk(state, answers) ??
     checkCopy(state, answers.peers, elapsedMs) ??
-    checkTail(state, answers.peers, elapsedMs) ??
+    checkTail(state, answers.peers) ??
     checkOwnDisk(state, answers, elapsedMs);
   return { state: step.type === 'mark' ? { ...state, disk: step.as } : state, step };
 }
@@ -190,18 +188,16 @@ function checkCopy(state: StartState, peers: readonly Peer[], elapsedMs: number)
 }
 
 /** Rule 4. */
-function checkTail(state: StartState, peers: readonly Peer[], elapsedMs: number): Step | null {
+function checkTail(state: StartState, peers: readonly Peer[]): Step | null {
   if (!state.isCut) return null;
   // A leader may still count an acknowledgement of the lost write.
-  const mayLead = (peer: Peer): boolean =>
-    leads(peer) || (!peer.standing && elapsedMs < leaderTimeoutMs);
-  if (peers.some(mayLead)) return askForBarrier('waitingForNodes', []);
+  if (peers.some(leads)) return askForBarrier('waitingForNodes', []);
   const own = { id: state.id, last: state.last, voters: votersOf(state.config), ledTerm: 0 };
-  const logs = peers.flatMap(({ id, lastIndex: index, standing }) => {
-    // An older node does not report the term of its last entry.
-    const { last, voters, ledTerm } = standing ?? { ...own, last: { ...own.last, index } };
-    return last === null ? [] : [{ id, last, voters, ledTerm }];
-  });
+  const logs = peers.flatMap(({ id, standing }) =>
+    standing?.last
+      ? [{ id, last: standing.last, voters: standing.voters, ledTerm: standing.ledTerm }]
+      : [],
+  );
   // The log of a non-voter may have uncommitted entries that no candidate has.
   const best = logs
     .filter(({ id, voters }) => voters.includes(id))

@@ -1,7 +1,7 @@
 /** Finds evidence that a cluster has split, or has lost committed entries. */
 import type { NodeReport } from './verdict.js';
 
-/** Older nodes begin their notice with the same words. */
+/** Part of the protocol: other nodes recognize the notice by these words. */
 const conflictPrefix = 'has committed entries that the leader lacks';
 
 /** The notice of a node whose core has dropped a message as a contradiction. */

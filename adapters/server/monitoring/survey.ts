@@ -123,9 +123,6 @@ export class Survey {
 }
 
 /** Whether a status shows that another node runs. */
-function showsActive({ activePeers, role, leader, health }: NodeStatus, id: NodeId): boolean {
-  if (activePeers !== undefined) return activePeers.includes(id);
-  // An older node shows it less exactly.
-  if (health?.unreachable?.includes(id) === true) return false;
-  return role === 'leader' ? health?.behind?.includes(id) === false : leader === id;
+function showsActive({ activePeers = [] }: NodeStatus, id: NodeId): boolean {
+  return activePeers.includes(id);
 }

@@ -14,7 +14,7 @@ export const disks: readonly Mutant[] = [
     name: 'a node votes without its damaged last record',
     failure: 'G11',
     file: 'adapters/replica/start/rules.ts',
-    before: 'checkTail(state, answers.peers, elapsedMs) ??',
+    before: 'checkTail(state, answers.peers) ??',
     after: '',
     scenario: 'a damaged last record',
   },
