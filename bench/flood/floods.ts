@@ -6,6 +6,7 @@ import { connect as connectTls, createSecureContext } from 'node:tls';
 import { mergeMap, Observable, range, repeat } from 'rxjs';
 import { messageCodec } from '../../adapters/codec/messages.js';
 import { byteCodec } from '../../adapters/codec/values.js';
+import { release } from '../../adapters/replica/formats.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import { protocolVersion } from '../../adapters/network/websocket/handshake.js';
 import { Certificates } from '../../adapters/server/security/certificates.js';
@@ -47,7 +48,8 @@ emptyMaps.set([0xdd, 0x00, 0x1e, 0x84, 0x80]);
 
 /** Connects to n1 as another node, and sends six messages whose terms are far ahead. */
 function asPeer(from: string): Request {
-  const hello = ['rxraft', protocolVersion, 'n1,n2,n3', from, 'n1', 'messages', '', ''];
+  const lineage = { incarnation: 0, history: null, release };
+  const hello = ['rxraft', protocolVersion, 'n1,n2,n3', from, 'n1', 'messages', '', '', lineage];
   const vote = { type: 'requestVoteReply', from, voteGranted: false } as const;
   const messages = [1, 2, 3, 4, 5, 6].map((leap) =>
     messageCodec(byteCodec).encode({ ...vote, term: leap * 2 ** 32 }),

@@ -9,6 +9,7 @@ import { byteCodec } from '../../adapters/codec/values.js';
 import type { Answer } from '../../adapters/key-value/protocol.js';
 import { messageCodec } from '../../adapters/codec/messages.js';
 import { decodeTransaction, isTransaction } from '../../adapters/store/transactions/encoding.js';
+import { release } from '../../adapters/replica/formats.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import { decodeRequests } from '../../adapters/rpc/protocol.js';
 import { askStatus } from '../../adapters/server/ask-node.js';
@@ -130,8 +131,11 @@ async function openNodes(): Promise<{ nodes: readonly Run[]; ports: readonly num
   return { nodes, ports: ports.slice(0, 2) };
 }
 
+/** Without a release, the node would drop the first messages while it asks for the status. */
+const lineage = { incarnation: 0, history: null, release };
+
 const hello = (to: string, use: string): string =>
-  JSON.stringify(['rxraft', 2, 'a,b,c', 'c', to, use, '', '']);
+  JSON.stringify(['rxraft', 2, 'a,b,c', 'c', to, use, '', '', lineage]);
 
 /** Raises the term of the first node in leaps, while the other one stands still. */
 async function separateTerms(port = 0, other?: Run): Promise<void> {

@@ -37,7 +37,12 @@ async function open(
     origins: [],
     addresses: () => [],
     status: () => status,
-    routes: storeRoutes(() => ({ ask, hasTransactions: false, watch: () => null })),
+    routes: storeRoutes(() => ({
+      ask,
+      hasTransactions: false,
+      history: () => null,
+      watch: () => null,
+    })),
     verdict: async () => 'Healthy.',
     metrics: async () => 'up 1\n',
     unreadiness: async () => null,

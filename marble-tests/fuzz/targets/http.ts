@@ -58,7 +58,12 @@ export const httpTarget: FuzzTarget<HttpInput> = {
       changes += 1;
       return { type: 'done' };
     };
-    const [route] = storeRoutes(() => ({ ask: answer, hasTransactions: false, watch: () => null }));
+    const [route] = storeRoutes(() => ({
+      ask: answer,
+      hasTransactions: false,
+      history: () => null,
+      watch: () => null,
+    }));
     const reply = await route.handle({
       who: anonymous(),
       method,
