@@ -5,6 +5,7 @@
 import type { CommandPosition } from '../state-machine/options.js';
 import { requireOutcome } from '../state-machine/options.js';
 import { noteInnerReducers } from '../reducer/checks/purity.js';
+import { declareMisreads, fieldsOf, misreadBy } from '../reducer/state/misread.js';
 import { viewOf, viewOfFields, views } from '../reducer/state/views.js';
 import type { ReplicaPart, Slice } from './slices.js';
 import type { Leadership } from './while-leader.js';
@@ -60,6 +61,10 @@ export function withEffects<State, Command, Result>(
     },
   };
   noteInnerReducers(wrapped.reducer, [slice.reducer, hasEffect]);
+  declareMisreads(wrapped.reducer, {
+    state: (whole) => misreadBy(slice.reducer, 'state', fieldsOf(whole)['state']),
+    command: (whole) => misreadBy(slice.reducer, 'command', fieldsOf(whole)['command']),
+  });
   views.set(wrapped.reducer, viewOfFields({ state: slice }, viewOf));
   return wrapped;
 }

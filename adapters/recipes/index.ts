@@ -12,6 +12,8 @@ export type { ReplicaStatus } from '../replica/status.js';
 export type { CommandPosition, Reducer } from '../state-machine/options.js';
 export type { Committed, EffectCommand, WithEffects } from './effects.js';
 export { effects, withEffects } from './effects.js';
+export type { FirstRecipes } from './first-formats.js';
+export { fromFirstRecipes } from './first-formats.js';
 export type { JobClaim, JobOptions, Jobs } from './jobs.js';
 export { jobs, removeJob, runOnce } from './jobs.js';
 export type { HeldLock, LockCommand, LockLease, LockOptions, LockResult, Locks } from './locks.js';

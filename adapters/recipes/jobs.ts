@@ -19,7 +19,7 @@ import {
 import { cancellable } from '../clock/cancellable.js';
 import { CommandFailed } from '../errors.js';
 import { declareMisreads } from '../reducer/state/misread.js';
-import { firstFormats } from './first-formats.js';
+import { misreads } from './first-misreads.js';
 import {
   afterUpgrade,
   claimUpgrade,
@@ -88,7 +88,7 @@ export const jobs: Slice<Jobs, JobClaim, boolean> = {
   },
 };
 
-declareMisreads(jobs.reducer, firstFormats.jobs);
+declareMisreads(jobs.reducer, misreads.jobs);
 
 const firingsOf = (state: Jobs, job: string): readonly number[] => entryOf(state, job) ?? [];
 

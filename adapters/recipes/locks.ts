@@ -16,7 +16,7 @@ import { shared } from '../shared.js';
 import { commandsPerEntry } from '../state-machine/options.js';
 import { declareMisreads } from '../reducer/state/misread.js';
 import { views, viewWithout } from '../reducer/state/views.js';
-import { firstFormats } from './first-formats.js';
+import { misreads } from './first-misreads.js';
 import { lockHolders } from './lock-holders.js';
 import { warnOfNestedWait } from './lock-nesting.js';
 import { isTicket, turns } from './lock-queue.js';
@@ -103,7 +103,7 @@ export const locks: Slice<Locks, LockCommand, LockResult> = {
   },
 };
 
-declareMisreads(locks.reducer, firstFormats.locks);
+declareMisreads(locks.reducer, misreads.locks);
 
 const onlyHeld = viewWithout((name, { owner }) => isTicket(name) || owner === sweepOwner);
 views.set(locks.reducer, onlyHeld).set(locks.initialState, onlyHeld);

@@ -1,6 +1,6 @@
 /** The reducer of rate limits. */
 import { declareMisreads } from '../reducer/state/misread.js';
-import { firstFormats } from './first-formats.js';
+import { misreads } from './first-misreads.js';
 import { claimUpgrade, entryOf, removedName, requireRoom } from './removal.js';
 import { requireNumbers, requireStorableName } from './slices.js';
 import type { Slice } from './slices.js';
@@ -165,4 +165,4 @@ function withClock(
   return { ...known, began: [...others, own].slice(-maxClocks) };
 }
 
-declareMisreads(rates.reducer, firstFormats.rates);
+declareMisreads(rates.reducer, misreads.rates);
