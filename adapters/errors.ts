@@ -190,10 +190,12 @@ export class ReplayDiffers extends Error {
   constructor(
     readonly index: number,
     readonly part: 'results' | 'state',
+    suspicion?: string,
   ) {
     super(
       `the reducer does not repeat the ${part} that it had before the restart, up to log entry ` +
-        `${index}. No data is lost: start the program with the old reducer and initialState, or ` +
+        `${index}. No data is lost: ${suspicion === undefined ? '' : `${suspicion}. Otherwise `}` +
+        'start the program with the old reducer and initialState, or ' +
         'give the new ones the next version, and keep the old ones in previous. If the reducer ' +
         'is not deterministic, or you want the new state, set allowReplayDifferences: true',
     );

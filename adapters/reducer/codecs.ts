@@ -7,7 +7,10 @@ import { valueCodec } from '../codec/values.js';
 export interface ReplicaCodecs<Command, Result> {
   readonly commands: Codec<Command>;
   readonly results: Codec<Result>;
-  /** Only reads a snapshot that `rxraft/adapters/replica` wrote with this codec. */
+  /**
+   * Only reads an old snapshot that was written with this codec. `decode` must return a plain
+   * value, as `initialState` is.
+   */
   readonly states?: Codec<unknown>;
 }
 

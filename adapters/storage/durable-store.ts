@@ -6,7 +6,7 @@ import type { HardState, StorageAction } from '../../lib/action.js';
 import type { Recovered } from '../../lib/config.js';
 import { recoveredOf } from '../../lib/config.js';
 import type { LogEntries } from '../../lib/entries.js';
-import { contains } from '../../lib/entries.js';
+import { contains, lastPosition } from '../../lib/entries.js';
 import type { LogIndex, LogPosition, NodeId } from '../../lib/position.js';
 import { origin } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
@@ -41,6 +41,7 @@ import {
   snapshotKey,
 } from './records.js';
 import type { ReplayMarks } from './replay-marks.js';
+import { marksOfUnmarkedLog } from './replay-marks.js';
 import { copyOfBytes } from './snapshot-encoding.js';
 import type { Store } from './store.js';
 import { StoreError } from './store.js';
@@ -103,7 +104,11 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
   const savedPeers = await readNote<readonly NodeId[]>(backend, peersKey, []);
   const commitIndex = await readNote<LogIndex>(backend, committedKey, 0);
   let commits = commitIndexWriter(backend, commitIndex);
-  let unsaved: ReplayMarks | null = null;
+  const { entries } = recovered;
+  // Only a release without marks applies commands and saves neither them nor a commit index.
+  const hasNoNotes = savedMarks === null && commitIndex === 0 && 'putUnsynced' in backend;
+  const isUnmarked = hasNoNotes && entries?.commands;
+  let unsaved = isUnmarked ? marksOfUnmarkedLog(lastPosition(entries).index) : null;
   // Marks join the next batch: a transaction of their own would need another sync.
   const takeMarks = (): Operation[] => {
     if (unsaved === null) return [];
@@ -167,7 +172,7 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
     }),
     knownPeers: { saved: savedPeers, note: notePeers },
     lostMark: { saved, save },
-    marks: { saved: savedMarks, note: (marks) => (unsaved = marks) },
+    marks: { saved: savedMarks ?? unsaved, note: (marks) => (unsaved = marks) },
   };
 }
 

@@ -16,6 +16,13 @@ export interface ReplayMarks {
   readonly state: Mark | null;
   /** If the reducer has called a clock or a random function: the checksum of its source text. */
   readonly impureSource: number | null;
+  /** A release without marks wrote the log up to this index. */
+  readonly unmarked?: LogIndex;
+}
+
+export function marksOfUnmarkedLog(unmarked: LogIndex): ReplayMarks {
+  const outcomes = { index: 0, fingerprint: 0 };
+  return { outcomes, starts: [], state: null, impureSource: null, unmarked };
 }
 
 export interface ReplayMarkStore {

@@ -15,7 +15,7 @@ import type { LogIndex } from '../../../lib/position.js';
 import { currentScheduler } from '../../clock/turn-scheduler.js';
 import { crc32 } from '../../codec/checksum.js';
 import { Fingerprint, fingerprintOf, mix } from '../../codec/fingerprint.js';
-import { ReplayDiffers } from '../../errors.js';
+import { ReducerVersionError, ReplayDiffers } from '../../errors.js';
 import type { Replay } from '../../replica/machine.js';
 import type { CommandPosition } from '../../state-machine/options.js';
 import type { VersionedState } from '../state/versions.js';
@@ -33,7 +33,10 @@ const maxStarts = 8;
 const origin: Mark = { index: 0, fingerprint: 0 };
 
 export interface ReplayCheckOptions {
-  readonly versions: Pick<VersionedState<unknown, never, unknown>, 'state' | 'hold' | 'release'>;
+  readonly versions: Pick<
+    VersionedState<unknown, never, unknown>,
+    'state' | 'active' | 'hold' | 'release'
+  >;
   readonly allowsDifferences: boolean | undefined;
   /** The source text of the reducer. */
   readonly source: string;
@@ -61,6 +64,8 @@ export class ReplayCheck implements Replay {
   private waiting: Subscription | undefined;
   private marking: Promise<void> | undefined;
   private isClosed = false;
+  /** The first of `onSuspicion`. */
+  private suspicion: string | undefined;
   private readonly source: number;
 
   constructor(private readonly options: ReplayCheckOptions) {
@@ -88,6 +93,28 @@ export class ReplayCheck implements Replay {
   onResult({ index, offset }: CommandPosition, result: unknown): void {
     const fingerprint = isCompared(result, offset) ? fingerprintOf(result) : 0;
     this.sum = (this.sum + mix(mix(index, offset), fingerprint)) | 0;
+  }
+
+  /**
+   * A command may have had another effect when it was first applied. `text` says why, and what to
+   * do. Throws a ReducerVersionError if no mark can show whether it had.
+   */
+  onSuspicion({ index }: CommandPosition, text: string): void {
+    const { allowsDifferences, versions, warn } = this.options;
+    const isUnmarked = index <= (this.store?.saved?.unmarked ?? 0);
+    if (!isUnmarked && !this.isPending) return;
+    const found = `log entry ${index} ${text}`;
+    if (isUnmarked && allowsDifferences !== true) {
+      throw new ReducerVersionError(
+        versions.active,
+        `${found}. No data is lost. If that command never had an effect, set ` +
+          'allowReplayDifferences: true for one start',
+      );
+    }
+    if (isUnmarked && this.suspicion === undefined) {
+      warn(`${found}. The node continues, because allowReplayDifferences is set`);
+    }
+    this.suspicion ??= found;
   }
 
   onSnapshot(index: LogIndex): void {
@@ -148,7 +175,7 @@ export class ReplayCheck implements Replay {
       : 'the unchanged reducer has called a clock or a random function';
     // No program can repeat such a run, so a refusal would lock the data away.
     const isUnchanged = this.store?.saved?.impureSource === this.source;
-    if (!(allowsDifferences ?? isUnchanged)) throw new ReplayDiffers(index, part);
+    if (!(allowsDifferences ?? isUnchanged)) throw new ReplayDiffers(index, part, this.suspicion);
     this.expected = {};
     warn(
       `the reducer does not repeat the ${part} that it had before the restart, up to log entry ` +
@@ -181,7 +208,9 @@ export class ReplayCheck implements Replay {
   private save(isUrgent: boolean): void {
     const { outcomes, starts, stateMark: state } = this;
     const impureSource = this.options.isImpure() ? this.source : null;
-    this.store?.note({ outcomes, starts, state, impureSource }, isUrgent);
+    const unmarked = this.store?.saved?.unmarked ?? 0;
+    const marks = { outcomes, starts, state, impureSource };
+    this.store?.note(outcomes.index < unmarked ? { ...marks, unmarked } : marks, isUrgent);
   }
 }
 
