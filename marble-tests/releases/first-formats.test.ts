@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { DecodeError, pack } from '../../adapters/codec/message-pack.js';
-import { convertBatch, convertSnapshot } from '../../adapters/compat/level/formats.js';
+import { convertBatch, convertSnapshot } from '../../adapters/cli/migrate/formats.js';
 import { keyValueMachine } from '../../adapters/key-value/machine.js';
 import { Store } from '../../adapters/store/store.js';
 import { unpackBatch } from '../../adapters/replica/requests/command-log.js';
@@ -38,7 +38,7 @@ const commands = [
   ]),
 ];
 
-it.each([0, 2, 4, 9, 15])('a store with a snapshot after %i commands', async (count) => {
+it.each([0, 2, 4, 9, 14])('a store with a snapshot after %i commands', async (count) => {
   const expected = old.emptyState();
   for (const command of commands.slice(0, count)) old.reducer(expected, command);
   const application = new Store();
@@ -55,7 +55,10 @@ it.each([0, 2, 4, 9, 15])('a store with a snapshot after %i commands', async (co
   }
 });
 
-it.each([{ add: 1 }, 1, 'text', [1, 2, 3]].map((value) => [value]))('refuses %j', (value) => {
-  expect(() => convertBatch(pack(value))).toThrow(DecodeError);
-  expect(() => [...convertSnapshot(pack(value))]).toThrow(DecodeError);
-});
+it.each([{ add: 1 }, [1], [2], 1, 'text', [1, 2, 3]].map((value) => [value]))(
+  'refuses %j',
+  (value) => {
+    expect(() => convertBatch(pack(value))).toThrow(DecodeError);
+    expect(() => [...convertSnapshot(pack(value))]).toThrow(DecodeError);
+  },
+);

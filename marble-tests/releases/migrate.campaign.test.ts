@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { chownSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
-import { migrate } from '../../adapters/compat/level/migrate.js';
+import { migrate } from '../../adapters/cli/migrate/migrate.js';
 import { replica } from '../../adapters/reducer/replica.js';
 import {
   cleanUp,

@@ -1,16 +1,23 @@
-/** The data of release 0.1, written by its own code. */
+/** The data of release 0.1, and of its import paths in 0.8, written by their own code. */
 import 'fake-indexeddb/auto';
-import { cpSync, mkdirSync, readdirSync, rmSync, statSync, symlinkSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { ignoreElements } from 'rxjs';
-import { afterEach, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { byteCodec } from '../../adapters/codec/values.js';
-import { levelStore } from '../../adapters/compat/paths/level-store.js';
-import { migrate } from '../../adapters/compat/level/migrate.js';
-import { replica as firstReplica } from '../../adapters/compat/paths/replica.js';
-import { locks } from '../../adapters/recipes/locks.js';
-import { slices } from '../../adapters/recipes/slices.js';
+import { migrate } from '../../adapters/cli/migrate/migrate.js';
+import * as recipes from '../../adapters/recipes/index.js';
 import { customReplica } from '../../adapters/reducer/custom-replica.js';
+import type { Replica } from '../../adapters/reducer/options.js';
+import type { VersionedReducer } from '../../adapters/reducer/state/versions.js';
 import { withStoppedNode } from '../../adapters/server/new-cluster.js';
 import { replica } from '../../adapters/reducer/replica.js';
 import { setDataAside } from '../../adapters/server/resync.js';
@@ -18,11 +25,10 @@ import { diskStore } from '../../adapters/storage/disk/disk-store.js';
 import { indexedDbStore } from '../../adapters/storage/indexed-db-store.js';
 import type { Store } from '../../adapters/storage/store.js';
 import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
-import { programs } from '../compat/states.js';
 import { freeAddresses } from '../free-addresses.js';
 import { fakeLocks } from '../storage/fake-locks.js';
 import { count, counter, expectCounted, oldCounter } from './first-counter.js';
-import { current, first, type Version } from './versions.js';
+import { first, releases, type Version } from './versions.js';
 
 const files = vi.hoisted(() => ({ beforeCall: (): void => undefined }));
 
@@ -40,12 +46,34 @@ vi.mock('node:fs/promises', async (load) => {
 
 afterEach(cleanUp);
 
-const old = {
-  ...(await first.import<{ replica: typeof replica }>('rxraft/adapters/replica')),
-  ...(await first.import<{ bareReplica: typeof customReplica }>('rxraft/adapters/bare-replica')),
-  ...(await first.import<{ levelStore: typeof levelStore }>('rxraft/adapters/level-store')),
-  ...(await first.import<{ indexedDbStore: typeof indexedDbStore }>('rxraft/adapters/idb-store')),
-};
+type Bytes = Uint8Array;
+type Recipes = typeof recipes;
+
+/** The last release with the import paths of 0.1. */
+const last = releases.find(({ number }) => number === '0.8') as Version;
+
+async function firstPathsOf(version: Version) {
+  const folder = join(version.folder, 'dist/adapters', version === first ? '' : 'compat/paths');
+  const load = async <Module>(name: string) => (await import(`${folder}/${name}.js`)) as Module;
+  return {
+    ...(await load<{ replica: typeof replica }>('replica')),
+    ...(await load<{ bareReplica: typeof customReplica }>('bare-replica')),
+    ...(await load<{ levelStore: (at: object) => Promise<Store<Bytes, Bytes>> }>('level-store')),
+    ...(await load<{ indexedDbStore: typeof indexedDbStore }>('idb-store')),
+    ...(await load<Pick<Recipes, 'locks'>>('recipes/locks')),
+    ...(await load<Pick<Recipes, 'jobs'>>('recipes/jobs')),
+    ...(await load<Pick<Recipes, 'rates'>>('recipes/rate-lease')),
+    ...(await load<Pick<Recipes, 'settings'>>('recipes/settings')),
+    ...(await load<Pick<Recipes, 'withEffects'>>('recipes/effects')),
+    ...(await load<Pick<Recipes, 'slices'>>('recipes/slices')),
+  };
+}
+
+const old = await firstPathsOf(first);
+const writers = [
+  ['0.1', old],
+  ['0.8', await firstPathsOf(last)],
+] as const;
 const place = { cluster: 'replica', node: 'a', commands: byteCodec, snapshots: byteCodec };
 
 async function contentOf<S>(opening: Promise<Store<Uint8Array, S>>) {
@@ -69,21 +97,6 @@ it.each([
   await expectCounted(replica(options));
   expect(await migrate(options.folder)).toBeNull();
   await expectCounted(replica(options));
-});
-
-it.each(programs)('a replica with %s keeps its state on the old path', async (_, create) => {
-  const nodes = { a: (await freeAddresses(1)).join() };
-  const options = { ...counter, nodes, folder: temporaryFolder() };
-  const expected: number[] = [];
-  for (const start of [old.replica as typeof firstReplica, firstReplica, firstReplica]) {
-    const node = start({ ...options, ...create() });
-    for (const item of [1, 2, 3, 4, 5]) await node.dispatch([item]);
-    await expect(node.dispatch([0])).rejects.toMatchObject({ outcome: 'unknown' });
-    expected.push(1, 2, 3, 4, 5, 0);
-    expect(await node.read(({ items }) => items)).toEqual(expected);
-    await node.stop();
-    await migrate(options.folder);
-  }
 });
 
 it('a node, resync and recover name the command, and change nothing', async () => {
@@ -134,62 +147,180 @@ it('refuses a link out of the folder, and a new store that was never committed',
   await expect(migrate(folder)).rejects.toThrow('it is a link');
   for (const path of [original, join(folder, 'CURRENT')]) rmSync(path, { recursive: true });
   for (const path of [original, join(folder, 'migration.part')]) mkdirSync(path);
-  await expect(migrate(folder)).rejects.toThrow('CURRENT');
+  await expect(migrate(folder)).rejects.toThrow('the file CURRENT of an interrupted migration');
+  writeFileSync(join(original, 'CURRENT'), '');
+  await expect(migrate(folder)).rejects.toThrow('the log of an interrupted migration');
 });
 
-it('IndexedDB and levelStore open without a migration', async () => {
-  vi.stubGlobal('navigator', { locks: fakeLocks() });
-  const at = { ...place, database: 'tabs', folder: temporaryFolder() };
-  const options = { ...counter, initialVoters: ['a'], network: ignoreElements() };
-  await count(old.bareReplica({ ...options, store: old.indexedDbStore(at) }));
-  await expectCounted(customReplica({ ...options, store: indexedDbStore(at) }));
-  await count(old.bareReplica({ ...options, store: old.levelStore(at) }));
-  await expectCounted(customReplica({ ...options, store: levelStore(at) }));
-});
+type Home = 'replica()' | 'levelStore' | 'IndexedDB';
 
-/** An unchanged program with the recipes of the first release. */
-async function startWithRecipes(
-  version: Version,
-  options: { folder: string; nodes: { a: string } },
-) {
-  const load = (name: string) =>
-    version.import<typeof import('rxraft/recipes')>(`rxraft/adapters/recipes/${name}`);
-  const parts = {
-    locks: (await load('locks')).locks,
-    jobs: (await load('jobs')).jobs,
-    rates: (await load('rate-lease')).rates,
-    settings: (await load('settings')).settings,
-    sum: (await load('effects')).withEffects(counter, () => true),
-  };
-  const program = await version.import<{ replica: typeof replica }>('rxraft/adapters/replica');
-  return program.replica({ ...counter, ...options, ...(await load('slices')).slices(parts) });
+interface Program<State, Command> extends VersionedReducer<State, Command, unknown> {
+  readonly snapshotEvery?: { readonly entries: number };
+  readonly codecs?: object;
 }
 
-it('recipes keep their locks and tokens, jobs, rates, settings and due effects', async () => {
-  const options = { folder: temporaryFolder(), nodes: { a: (await freeAddresses(1)).join() } };
-  const before = await startWithRecipes(first, options);
-  for (const round of [1, 2, 3, 4]) {
-    const lock = { type: 'acquire', name: 'l', owner: `${round}`, now: 10 * round, forMs: 5 };
-    await Promise.all([
-      before.dispatch({ slice: 'jobs', command: { job: 'j', firing: round } }),
-      before.dispatch({ slice: 'locks', command: lock }),
-      before.dispatch({ slice: 'rates', command: { key: 'r', window: 1, want: 2, limit: 7 } }),
-      before.dispatch({ slice: 'settings', command: { name: 's', value: round, version: null } }),
-      before.dispatch({ slice: 'sum', command: { type: 'do', command: round } }),
-    ]);
+function stateOf<State>(node: Replica<State, never, unknown>): Promise<State> {
+  return node.read((state) => state).finally(() => node.stop());
+}
+
+describe.each(writers)('written by %s', (number, writer) => {
+  /** Runs the old program, migrates its data, and returns the function that starts a new one. */
+  async function upgrade<State, Command>(
+    home: Home,
+    program: Program<State, Command>,
+    use: (node: Replica<State, Command, unknown>) => Promise<unknown>,
+  ) {
+    vi.stubGlobal('navigator', { locks: fakeLocks() });
+    const folder = temporaryFolder();
+    const at = { ...place, folder, database: folder };
+    const nodes = { a: (await freeAddresses(1)).join() };
+    const common = { id: 'a', initialVoters: ['a'], onWarning: () => undefined };
+    const bare = { ...common, network: ignoreElements() };
+    const open = home === 'IndexedDB' ? writer.indexedDbStore : writer.levelStore;
+    const before =
+      home === 'replica()'
+        ? writer.replica({ ...common, ...program, nodes, folder })
+        : writer.bareReplica({ ...bare, ...program, store: open(at) });
+    await use(before);
+    await before.stop();
+    if (home !== 'IndexedDB') await migrate(folder);
+    return async <NewState>(next: Program<NewState, never>): Promise<NewState> => {
+      if (home === 'replica()') return stateOf(replica({ ...common, ...next, nodes, folder }));
+      const store = await (home === 'IndexedDB' ? indexedDbStore(at) : diskStore(at));
+      try {
+        return await stateOf(customReplica({ ...bare, ...next, store }));
+      } finally {
+        await store.close();
+      }
+    };
   }
-  const expected = await before.read((state) => state);
-  await before.stop();
-  await migrate(options.folder);
-  const mistaken = replica({
-    id: 'a',
-    ...options,
-    ...slices({ locks }),
-    onWarning: () => undefined,
+
+  it('a bare replica on levelStore keeps its state and its answers', async () => {
+    const at = { ...place, folder: temporaryFolder() };
+    const options = { ...counter, initialVoters: ['a'], network: ignoreElements() };
+    await count(writer.bareReplica({ ...options, store: writer.levelStore(at) }));
+    await migrate(at.folder);
+    await expectCounted(customReplica({ ...options, store: diskStore(at) }));
   });
-  await expect(mistaken.started).rejects.toThrow('rxraft/adapters/recipes');
-  await expect(mistaken.stop()).rejects.toThrow('rxraft/adapters/recipes');
-  const now = await startWithRecipes(current, options);
-  expect(await now.read((state) => state)).toEqual(expected);
-  await now.stop();
+
+  it('IndexedDB opens without a migration', async () => {
+    vi.stubGlobal('navigator', { locks: fakeLocks() });
+    const at = { ...place, database: number };
+    const options = { ...counter, initialVoters: ['a'], network: ignoreElements() };
+    await count(writer.bareReplica({ ...options, store: writer.indexedDbStore(at) }));
+    await expectCounted(customReplica({ ...options, store: indexedDbStore(at) }));
+  });
+
+  it.each([5, 1000])('recipes keep their data, with a snapshot every %i', async (entries) => {
+    const partsOf = ({ locks, jobs, rates, settings, withEffects }: typeof writer | Recipes) => ({
+      locks,
+      jobs,
+      rates,
+      settings,
+      sum: withEffects(counter, () => true),
+    });
+    let token: unknown;
+    let kept: object = {};
+    const program = { ...writer.slices(partsOf(writer)), snapshotEvery: { entries } };
+    const open = await upgrade('replica()', program, async ({ dispatch, read }) => {
+      for (const round of [1, 2, 3]) {
+        const lock = { type: 'acquire', name: 'l', owner: `${round}`, now: 10 * round, forMs: 5 };
+        token = await dispatch({ slice: 'locks', command: lock });
+        await dispatch({ slice: 'jobs', command: { job: 'j', firing: round } });
+        await dispatch({ slice: 'rates', command: { key: 'r', window: 4, want: 2, limit: 5 } });
+        await dispatch({ slice: 'settings', command: { name: 's', value: round, version: null } });
+        await dispatch({ slice: 'sum', command: { type: 'do', command: round } });
+      }
+      kept = await read(({ settings, sum }) => ({ settings, sum }));
+    });
+    await expect(open(recipes.slices(partsOf(recipes)))).rejects.toThrow('fromFirstRecipes');
+    const expected = {
+      ...kept,
+      locks: { l: { owner: '3', token, renewed: token, forMs: 10_000 } },
+      jobs: { j: [3] },
+      rates: { r: { window: 4, ageMs: 0, leased: 5 } },
+    };
+    expect(await open(recipes.fromFirstRecipes(partsOf(recipes)))).toEqual(expected);
+    expect(await open(recipes.fromFirstRecipes(partsOf(recipes)))).toEqual(expected);
+  });
+
+  describe.each<Home>(['replica()', 'levelStore', 'IndexedDB'])('on %s', (home) => {
+    type Items = { readonly items: number[] };
+    const items = [1, 2, 3, 4, 5, 6];
+    const pure = {
+      initialState: { items: [] } as Items,
+      reducer(state: Items, item: number) {
+        if (item < 0) throw new TypeError('an item is not negative');
+        return { state: { items: [...state.items, item] }, result: item as unknown };
+      },
+    };
+    const fill = async ({ dispatch }: Replica<Items, number, unknown>) => {
+      for (const item of [-1, ...items]) await dispatch(item).catch(() => null);
+    };
+
+    it('a reducer that changes its state in place is refused until it is pure', async () => {
+      const inPlace = () => ({
+        initialState: { items: [] } as Items,
+        reducer(state: Items, item: number) {
+          if (item > 0) state.items.push(item);
+          if (item > 0) return { state, result: item };
+          throw new TypeError('an item is not negative');
+        },
+      });
+      const open = await upgrade(home, inPlace(), fill);
+      await expect(open(inPlace())).rejects.toThrow('return a changed copy');
+      await expect(open(inPlace())).rejects.toThrow('return a changed copy');
+      expect(await open(pure)).toEqual({ items });
+    });
+
+    it('a result without an encoding is refused until it is plain', async () => {
+      const reducer = (state: Items, item: number) => {
+        const outcome = pure.reducer(state, item);
+        return item === 4 ? { ...outcome, result: Symbol() } : outcome;
+      };
+      const open = await upgrade(home, { ...pure, reducer }, fill);
+      await expect(open({ ...pure, reducer })).rejects.toThrow('return plain values');
+      await expect(open({ ...pure, reducer })).rejects.toThrow('return plain values');
+      // The marks of 0.8 have the old result.
+      const allowReplayDifferences = number === '0.8';
+      expect(await open({ ...pure, allowReplayDifferences })).toEqual({ items });
+      expect(await open(pure)).toEqual({ items });
+    });
+
+    it('such a command with a request id has always failed, and stays without effect', async () => {
+      const reducer = (state: Items, item: number) => {
+        const outcome = pure.reducer(state, item);
+        return item === 9 ? { ...outcome, result: Symbol() } : outcome;
+      };
+      const open = await upgrade(home, { ...pure, reducer }, async (node) => {
+        await expect(node.dispatch(9, { requestId: 'nine' })).rejects.toThrow('encoded');
+        await fill(node);
+      });
+      // The marks of 0.8 show that it has failed.
+      const allowReplayDifferences = number === '0.1';
+      expect(await open({ ...pure, reducer, allowReplayDifferences })).toEqual({ items });
+      expect(await open({ ...pure, reducer })).toEqual({ items });
+    });
+
+    it('a state with a class is refused until codecs.states makes it plain', async () => {
+      class Basket {
+        constructor(readonly items: number[]) {}
+      }
+      const encode = (state: Items) => Uint8Array.of(0, ...state.items);
+      const withClass = {
+        initialState: new Basket([]),
+        reducer(state: Items, item: number) {
+          return { state: new Basket(pure.reducer(state, item).state.items), result: item };
+        },
+        snapshotEvery: { entries: 5 },
+        codecs: { states: { encode, decode: (bytes: Bytes) => new Basket([...bytes.slice(1)]) } },
+      };
+      const open = await upgrade(home, withClass, fill);
+      await expect(open(withClass)).rejects.toThrow(/initialState.*plain/);
+      // 0.8 may stop before its snapshot is written.
+      if (number === '0.1') await expect(open(pure)).rejects.toThrow('give the codecs.states');
+      const states = { encode, decode: (bytes: Bytes) => ({ items: [...bytes.slice(1)] }) };
+      expect(await open({ ...pure, codecs: { states } })).toEqual({ items });
+    });
+  });
 });

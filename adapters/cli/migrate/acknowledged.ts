@@ -3,26 +3,12 @@
  * damaged end of its log, and this number reveals that. It is written without a sync, so it may lag
  * or be unreadable after a power loss.
  */
-import { closeSync, constants, openSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32 } from '../../codec/checksum.js';
 import type { Readable } from '../../storage/durable-store.js';
-import { headKey, numberBytes, openHead, readNumber, replaceNode } from '../../storage/records.js';
+import { headKey, openHead, readNumber, replaceNode } from '../../storage/records.js';
 import { StoreError } from '../../storage/store.js';
-
-export function noteAcknowledged(folder: string, batch: number): void {
-  const bytes = Buffer.alloc(12);
-  bytes.set(numberBytes(batch));
-  bytes.writeUInt32BE(crc32(bytes.subarray(0, 8)), 8);
-  // No truncation: a kill must leave the previous number.
-  const file = openSync(join(folder, 'acknowledged'), constants.O_WRONLY | constants.O_CREAT);
-  try {
-    writeFileSync(file, bytes);
-  } finally {
-    closeSync(file);
-  }
-}
 
 /** Rejects with a StoreError if the database lacks an acknowledged batch. */
 export async function requireAcknowledged(folder: string, database: Readable): Promise<void> {

@@ -1,41 +1,58 @@
 /** Opens a LevelDB folder. The optional package classic-level is loaded at the first use. */
-import { readdir } from 'node:fs/promises';
+import { byteCodec } from '../../codec/values.js';
 import type { Readable } from '../../storage/durable-store.js';
-import type { Operation } from '../../storage/log-writer.js';
+import { openStore } from '../../storage/durable-store.js';
 import type { Identity } from '../../storage/records.js';
 import { identityKey, openIdentity, replaceNode } from '../../storage/records.js';
-import type { StoreFault } from '../../storage/store.js';
+import type { Store, StoreFault } from '../../storage/store.js';
 import { StoreError } from '../../storage/store.js';
+import { requireAcknowledged } from './acknowledged.js';
 
-/** `batch` is atomic, and resolves when it is on the disk. */
 export interface Database extends Readable {
-  batch(operations: Operation[], options: { readonly sync: true }): Promise<void>;
   close(): Promise<void>;
 }
 
-/** Creates the database if the folder has none. */
 export async function openDatabase(folder: string): Promise<Database> {
   const { ClassicLevel } = await import('classic-level').catch((cause: unknown) => {
     const text =
       'a LevelDB folder needs the package classic-level: run "npm install classic-level"';
     throw new StoreError('failed', folder, text, { cause });
   });
-  const names = await readdir(folder);
-  // A database that has lost its table of contents must not start empty.
-  const isUsed = names.some((name) => /^acknowledged$|\.(log|ldb|sst)$/.test(name));
   const database = new ClassicLevel<Uint8Array, Uint8Array>(folder, {
     keyEncoding: 'view',
     valueEncoding: 'view',
-    createIfMissing: !isUsed,
-    writeBufferSize: 16 << 20,
+    createIfMissing: false,
   });
   await database.open();
   return database;
 }
 
-export async function identityOf(database: Readable, folder: string): Promise<Identity | null> {
+export type Content = Pick<Store<Uint8Array, Uint8Array>, 'recovered' | 'marks' | 'lostMark'> & {
+  readonly owner: Identity;
+};
+
+/** Reads everything that was acknowledged, and writes nothing. Rejects with a StoreError. */
+export async function readDatabase(database: Readable, folder: string): Promise<Content> {
+  await requireAcknowledged(folder, database);
   const sealed = await database.get(identityKey);
-  return sealed === undefined ? null : openIdentity(sealed, `${folder}, identity`);
+  if (sealed === undefined) {
+    throw new StoreError('foreign', folder, 'its database has no data of a node: check --data');
+  }
+  const owner = openIdentity(sealed, `${folder}, identity`);
+  const skip = (): Promise<void> => Promise.resolve();
+  const store = await openStore(
+    {
+      get: (key) => database.get(key),
+      iterator: (range) => database.iterator(range),
+      batch: skip,
+      putUnsynced: skip,
+      close: skip,
+      errorOf: (cause) => levelErrorOf(folder, cause),
+    },
+    { ...owner, where: folder, commands: byteCodec, snapshots: byteCodec },
+  );
+  await store.close();
+  return { ...store, owner };
 }
 
 /** Converts an error of LevelDB or of the file system. */

@@ -1,9 +1,8 @@
-/** Converts the log entries and snapshots of the first release. All throw a DecodeError. */
+/** Converts the log entries and snapshots of the key-value store of release 0.1. */
 import { DecodeError, unpackList } from '../../codec/message-pack.js';
 import { textCodec } from '../../codec/values.js';
 import type { LogItem } from '../../replica/requests/command-log.js';
-import { memberAddressOf, packBatch, unpackBatch } from '../../replica/requests/command-log.js';
-import { isFirstSnapshot, piecesOfFirstSnapshot } from '../../reducer/state/first-snapshot.js';
+import { memberAddressOf, packBatch } from '../../replica/requests/command-log.js';
 import { packHead } from '../../replica/state/snapshot-head.js';
 import { encodeCommand, readLength } from '../../store/index.js';
 
@@ -13,20 +12,20 @@ const pieceBytes = 256 << 10;
 const plainFormat = Uint8Array.of(1);
 
 /**
- * A replica's `[1, requestId, command, …]` is a valid batch already. The key-value store has
- * `[1, key, value, condition, …]`, and in version 2 also `id, address, null`.
+ * `[1, key, value, condition, …]`, and in version 2 also `id, address, null`. Throws a DecodeError.
  */
 export function convertBatch(batch: Bytes): Bytes {
   const [version, ...fields] = unpackList(batch);
-  if (version !== 1 && version !== 2) throw new DecodeError('an unknown kind of log entry');
-  if (version === 1 && !(fields[0] instanceof Uint8Array)) return packBatch(unpackBatch(batch));
+  if ((version !== 1 && version !== 2) || fields.length === 0 || fields.length % 3 !== 0) {
+    throw new DecodeError('an unknown kind of log entry');
+  }
   const items: LogItem[] = [];
   for (let at = 0; at < fields.length; at += 3) items.push(itemOf(fields.slice(at, at + 3)));
   return packBatch(items);
 }
 
 function itemOf([first, value, expected]: readonly unknown[]): LogItem {
-  if (typeof first === 'string') return memberAddressOf(first, value);
+  if (typeof first === 'string' && expected === null) return memberAddressOf(first, value);
   const key = bytesOf(first);
   const condition = expected === false ? 'absent' : expected === null ? null : bytesOf(expected);
   const command = encodeCommand(
@@ -42,12 +41,11 @@ function bytesOf(field: unknown): Bytes {
   throw new DecodeError('an unknown kind of command');
 }
 
-export function convertSnapshot(data: Bytes): Iterable<Bytes> {
-  return isFirstSnapshot(data) ? piecesOfFirstSnapshot(data) : piecesOfKeys(data);
-}
-
-/** A version byte, a list of keys and values, and in version 2 a list of ids and addresses. */
-function* piecesOfKeys(data: Bytes): Generator<Bytes> {
+/**
+ * A version byte, a list of keys and values, and in version 2 a list of ids and addresses. Throws a
+ * DecodeError.
+ */
+export function* convertSnapshot(data: Bytes): Generator<Bytes> {
   const keys = boundsOf(data, 1);
   const keysEnd = keys.at(-1) ?? 0;
   const members = data[0] === 1 ? [keysEnd] : boundsOf(data, keysEnd);

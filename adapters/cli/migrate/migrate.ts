@@ -1,5 +1,5 @@
 /**
- * Converts a folder of the first release in place, because it may be a mount point.
+ * Converts a LevelDB folder in place, because it may be a mount point.
  *
  * The new store is written into a subfolder. Moving LevelDB's file `CURRENT` commits the migration:
  * before that, a repetition starts over; after it, a repetition moves the remaining files. The old
@@ -8,66 +8,97 @@
 import { constants, existsSync, lstatSync } from 'node:fs';
 import { copyFile, open, readdir, rm, rmdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { lastValueFrom, of } from 'rxjs';
-import { writeSnapshot } from '../../codec/snapshot-store.js';
-import { byteCodec, DecodeError } from '../../codec/values.js';
-import { diskStore } from '../../storage/disk/disk-store.js';
-import { migrationPart, needsMigration } from '../../storage/disk/first-release.js';
+import { ownerOf } from '../../storage/disk/disk-store.js';
+import {
+  hasDiskStore,
+  keyValueMark,
+  migrationPart,
+  needsMigration,
+  originalName,
+  rejectUnmigrated,
+} from '../../storage/disk/first-release.js';
 import { lockFolder } from '../../storage/disk/folder-lock.js';
 import { makeFolder, syncFolder } from '../../storage/disk/folder.js';
 import { changeOwner, stablePath } from '../../storage/disk/ownership.js';
-import { renameFile } from '../../storage/disk/system.js';
-import { recover } from '../../storage/durable-store.js';
+import { hasCode, isIncidental, renameFile } from '../../storage/disk/system.js';
+import type { Identity } from '../../storage/records.js';
 import { StoreError } from '../../storage/store.js';
-import { requireAcknowledged } from './acknowledged.js';
-import type { Database } from './database.js';
-import { identityOf, levelErrorOf, openDatabase } from './database.js';
-import { convertBatch, convertSnapshot } from './formats.js';
+import { levelErrorOf, openDatabase, readDatabase } from './database.js';
+import type { Kind } from './write-store.js';
+import { writeStore } from './write-store.js';
 
-const originalName = 'before-migration';
+export type { Kind };
+
+export interface Migrated extends Identity {
+  readonly kind: Kind;
+  /** The subfolder that keeps the database. */
+  readonly original: string;
+}
+
 const levelFile = /^(LOCK|LOG(\.old)?|MANIFEST-\d+|\d+\.(log|ldb|sst|dbtmp))$/;
 
 /** The folder itself if it is a node's, or else the folders of nodes in it. */
 export async function nodeFolders(folder: string): Promise<string[]> {
-  const isOfNode = (path: string): boolean =>
-    ['CURRENT', 'acknowledged', migrationPart].some((name) => existsSync(join(path, name)));
-  if (isOfNode(folder)) return [folder];
-  const names = existsSync(folder) ? await readdir(folder) : [];
-  return names.map((name) => join(folder, name)).filter(isOfNode);
+  const isOfNode = (names: readonly string[]): boolean =>
+    names.some(
+      (name) => name === migrationPart || /^(CURRENT|acknowledged|MANIFEST-\d+)$/.test(name),
+    );
+  const names = await namesIn(folder);
+  if (isOfNode(names)) return [folder];
+  const folders: string[] = [];
+  for (const name of names.filter((each) => !isIncidental(each))) {
+    if (isOfNode(await namesIn(join(folder, name)))) folders.push(join(folder, name));
+  }
+  return folders;
+}
+
+/** Rejects for a folder that can't be read, because it may be a node's. */
+function namesIn(path: string): Promise<string[]> {
+  return readdir(path).catch((error: unknown) => {
+    if (hasCode(error, 'ENOENT', 'ENOTDIR')) return [];
+    throw levelErrorOf(path, error);
+  });
 }
 
 /**
  * Keeps the term, the vote, the members and their addresses, the request ids, the snapshot, and
  * each log entry at its index. Refuses a folder that a running node has open.
  *
- * Resolves with the subfolder that keeps the original, or with null if the folder has the present
- * format. Rejects with a StoreError.
+ * Resolves with null if the folder has the present format. Rejects with a StoreError.
  */
-export async function migrate(folder: string): Promise<string | null> {
+export async function migrate(folder: string, kind?: Kind): Promise<Migrated | null> {
   try {
     const names = await readdir(folder);
-    if (!needsMigration(names)) {
-      if (!names.some((name) => name.startsWith('MANIFEST-'))) return null;
-      const text = names.includes('CURRENT')
-        ? 'a resync has replaced its old data: to convert that, copy CURRENT, MANIFEST-*, *.log ' +
-          'and *.ldb to an empty folder'
-        : 'the file CURRENT of its database is missing: use a complete copy of the folder';
-      throw new StoreError('failed', folder, text);
-    }
-    for (const name of [migrationPart, originalName, 'acknowledged'])
-      rejectLink(join(folder, name));
-    const lock = await lockFolder(folder);
-    try {
-      if (existsSync(join(folder, 'CURRENT'))) await convert(folder);
-      if (existsSync(join(folder, migrationPart))) await moveFiles(folder);
-    } finally {
-      await lock.release();
-    }
-    return join(folder, originalName);
+    const isDue = needsMigration(names);
+    if (isDue) await convertAndMove(folder, kind);
+    else rejectIncomplete(folder, names);
+    await rejectUnmigrated(folder, kind === 'program');
+    const owner = isDue ? await ownerOf(folder) : null;
+    const found = existsSync(join(folder, keyValueMark)) ? 'key-value' : 'program';
+    return owner && { ...owner, kind: found, original: join(folder, originalName) };
   } catch (cause) {
-    if (!(cause instanceof DecodeError)) throw levelErrorOf(folder, cause);
-    const text = 'it is not of a key-value store or a replica: keep opening it with levelStore';
-    throw new StoreError('foreign', folder, `${text} (${cause.message})`, { cause });
+    throw levelErrorOf(folder, cause);
+  }
+}
+
+/** Throws unless the folder has a store of the present format, and no database beside it. */
+function rejectIncomplete(folder: string, names: readonly string[]): void {
+  if (hasDiskStore(names) && !names.some((name) => name.startsWith('MANIFEST-'))) return;
+  const text = names.includes('CURRENT')
+    ? 'a resync has replaced its old data: to convert that, copy CURRENT, MANIFEST-*, *.log ' +
+      'and *.ldb to an empty folder'
+    : 'the file CURRENT of its database is missing: use a complete copy of the folder';
+  throw new StoreError('failed', folder, text);
+}
+
+async function convertAndMove(folder: string, kind: Kind | undefined): Promise<void> {
+  for (const name of [migrationPart, originalName, 'acknowledged']) rejectLink(join(folder, name));
+  const lock = await lockFolder(folder);
+  try {
+    if (existsSync(join(folder, 'CURRENT'))) await convert(folder, kind);
+    if (existsSync(join(folder, migrationPart))) await moveFiles(folder);
+  } finally {
+    await lock.release();
   }
 }
 
@@ -78,7 +109,7 @@ function rejectLink(path: string): void {
 }
 
 /** Holds LevelDB's lock until the commit, so that no old node writes meanwhile. */
-async function convert(folder: string): Promise<void> {
+async function convert(folder: string, kind: Kind | undefined): Promise<void> {
   const [part, original] = [join(folder, migrationPart), join(folder, originalName)];
   if (existsSync(join(original, 'CURRENT'))) {
     throw new StoreError('failed', original, 'it is from an earlier migration: move it elsewhere');
@@ -87,7 +118,8 @@ async function convert(folder: string): Promise<void> {
   const database = await openDatabase(folder);
   try {
     await removePart();
-    await writeStore(database, folder, part).catch(async (error: unknown) => {
+    const content = await readDatabase(database, folder);
+    await writeStore(content, { where: folder, part, kind }).catch(async (error: unknown) => {
       await removePart();
       throw error;
     });
@@ -102,33 +134,14 @@ async function convert(folder: string): Promise<void> {
   }
 }
 
-async function writeStore(database: Database, where: string, part: string): Promise<void> {
-  await requireAcknowledged(where, database);
-  const owner = await identityOf(database, where);
-  if (owner === null) throw new StoreError('foreign', where, 'its database has no data of a node');
-  const place = { ...owner, where, commands: byteCodec, snapshots: byteCodec };
-  const { recovered } = await recover(database, place);
-  const { currentTerm, votedFor, snapshot: old, entries: log } = recovered;
-  const commands = log?.commands?.map((batch) => batch && convertBatch(batch)) ?? null;
-  const entries = log?.length ? { ...log, commands } : null;
-  const store = await diskStore({ ...owner, folder: part, commands: byteCodec });
-  try {
-    const snapshot = old && {
-      ...old,
-      data: await writeSnapshot(convertSnapshot(old.data), store.snapshots),
-    };
-    const hardState = { currentTerm, votedFor };
-    const write = { type: 'persist', sequence: 1, hardState, snapshot, entries } as const;
-    await lastValueFrom(of(write).pipe(store.storage));
-  } finally {
-    await store.close();
-  }
-}
-
 async function moveFiles(folder: string): Promise<void> {
   const [part, original] = [join(folder, migrationPart), join(folder, originalName)];
   if (!existsSync(join(original, 'CURRENT'))) {
     const text = 'the file CURRENT of an interrupted migration is missing: put it back';
+    throw new StoreError('failed', folder, text);
+  }
+  if (!hasDiskStore([...(await readdir(part)), ...(await readdir(folder))])) {
+    const text = `the log of an interrupted migration is missing: move CURRENT back from ${original}`;
     throw new StoreError('failed', folder, text);
   }
   // An earlier run may have been killed before it synced its commit or its moves.

@@ -137,7 +137,7 @@ export async function diskStore<C, S>(options: Options<C, S>): Promise<DiskStore
   const folder = resolve(options.folder);
   await released(folder);
   try {
-    await rejectUnmigrated(folder);
+    await rejectUnmigrated(folder, options.snapshots !== undefined);
     await rejectForeignFolder(folder);
     await makeFolder(folder);
     const lock = await lockFolder(folder);

@@ -24,6 +24,7 @@ import { valueCodec } from '../../codec/values.js';
 import { errorMessage } from '../../errors.js';
 import { copyOfBytes } from '../snapshot-encoding.js';
 import { StoreError } from '../store.js';
+import { readRawSnapshot } from './first-release.js';
 import type { LoggedFile, SnapshotFile } from './log-blocks.js';
 import { SnapshotFiles } from './snapshot-files.js';
 
@@ -90,16 +91,17 @@ export class EncodedFiles<S> extends SnapshotFiles {
 
   /** Rejects with a StoreError. */
   async recover(snapshot: Snapshot<LoggedFile>): Promise<Snapshot<S>> {
-    const { codec } = snapshot.data;
-    if (codec === undefined) return snapshot as Snapshot<S>;
+    const { codec, digest } = snapshot.data;
+    const raw = this.given && (await readRawSnapshot(this.where, digest));
+    if (codec === undefined && !raw) return snapshot as Snapshot<S>;
     const hint = 'pass the codec that wrote it as the option snapshots, also with saveAndLoad';
     if (codec === 'given' && this.given === undefined) {
       throw new StoreError('version', this.where, `its snapshot is an encoded state: ${hint}`);
     }
     const pieces: Uint8Array[] = [];
-    for await (const piece of super.read(snapshot.data)) pieces.push(piece);
+    for await (const piece of raw ? [raw] : super.read(snapshot.data)) pieces.push(piece);
     try {
-      const states = this.codecOf(codec === 'given' ? this.given : undefined);
+      const states = this.codecOf(codec === 'default' ? undefined : this.given);
       return { ...snapshot, data: states.decode(joinBytes(pieces)) };
     } catch (cause) {
       const text = `its snapshot can't be decoded (${errorMessage(cause)}): ${hint}`;

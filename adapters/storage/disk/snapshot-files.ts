@@ -200,7 +200,9 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
   async clean(): Promise<void> {
     const names = (await readdir(this.folder)).filter((name) => /^snapshot-/.test(name));
     const kept = this.inUse === null ? null : nameOf(this.inUse);
-    for (const name of names) if (name !== kept) await removeFile(join(this.folder, name));
+    for (const name of names) {
+      if (name.replace(/\.raw$/, '') !== kept) await removeFile(join(this.folder, name));
+    }
   }
 
   /** One change of names at a time: two snapshots of the same state have the same name. */

@@ -1,0 +1,130 @@
+/**
+ * Writes the content of a database into a `diskStore`. Only the data of the key-value store is
+ * converted. All other data keeps its bytes, because only its program knows what they mean.
+ */
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { lastValueFrom, of } from 'rxjs';
+import { comparePositions, origin, samePosition } from '../../../lib/position.js';
+import { writeSnapshot } from '../../codec/snapshot-store.js';
+import { byteCodec, DecodeError } from '../../codec/values.js';
+import { isFirstSnapshot, piecesOfFirstSnapshot } from '../../reducer/state/first-snapshot.js';
+import { unpackBatch } from '../../replica/requests/command-log.js';
+import { endOf } from '../../replica/start/start-store.js';
+import type { DiskStore, SnapshotFile } from '../../storage/disk/disk-store.js';
+import { diskStore } from '../../storage/disk/disk-store.js';
+import {
+  keyValueMark,
+  packRawSnapshot,
+  rawSnapshotPath,
+} from '../../storage/disk/first-release.js';
+import { fileMode, syncFolder } from '../../storage/disk/folder.js';
+import { StoreError } from '../../storage/store.js';
+import type { Content } from './database.js';
+import { convertBatch, convertSnapshot } from './formats.js';
+
+type Bytes = Uint8Array;
+
+/** `program`: `replica()`, or a program that has opened the store itself. */
+export type Kind = 'key-value' | 'program';
+
+interface Target {
+  /** The node's folder, for errors. */
+  readonly where: string;
+  /** The new folder. */
+  readonly part: string;
+  readonly kind: Kind | undefined;
+}
+
+interface KeyValueData {
+  readonly commands: readonly (Bytes | undefined)[] | null;
+  readonly pieces: readonly Bytes[] | null;
+}
+
+/** Rejects with a StoreError. */
+export async function writeStore(content: Content, target: Target): Promise<void> {
+  const { owner, recovered, marks } = content;
+  const { currentTerm, votedFor, snapshot: old, entries: log } = recovered;
+  const { where, part: folder } = target;
+  rejectLostData(content, where);
+  const keys = keyValueDataOf(content, target);
+  const entries = log?.length ? { ...log, commands: keys?.commands ?? log.commands } : null;
+  const codecs = { commands: byteCodec, snapshots: byteCodec };
+  const store = await diskStore<Bytes, Bytes | SnapshotFile>({ ...owner, ...codecs, folder });
+  try {
+    const data = keys?.pieces
+      ? await writeSnapshot(keys.pieces, store.snapshots)
+      : old && (await keepSnapshot(old.data, store, folder));
+    const snapshot = old && data && { ...old, data };
+    const hardState = { currentTerm, votedFor };
+    const write = { type: 'persist', sequence: 1, hardState, snapshot, entries } as const;
+    if (keys !== null) await appendDurably(join(folder, keyValueMark), new Uint8Array());
+    else if (marks?.saved) store.marks?.note(marks.saved, true);
+    await lastValueFrom(of(write).pipe(store.storage));
+  } finally {
+    await store.close();
+  }
+  // The store does not sync its marks.
+  await appendDurably(join(folder, 'acknowledged'), new Uint8Array());
+  await syncFolder(folder);
+}
+
+/** Without `startRules`, such a node would vote although it lacks what it has acknowledged. */
+function rejectLostData({ recovered, lostMark }: Content, where: string): void {
+  const lost = lostMark?.saved ?? null;
+  if (lost === null) return;
+  if (!samePosition(lost, origin) && comparePositions(endOf(recovered), lost) >= 0) return;
+  const text =
+    'its node has lost data, and has not caught up yet: run it with its old release first';
+  throw new StoreError('missing', where, text);
+}
+
+/** Null unless the snapshot and each entry have the format of the key-value store. */
+function keyValueDataOf({ recovered }: Content, { where, kind }: Target): KeyValueData | null {
+  const { snapshot, entries } = recovered;
+  const batches = entries?.commands ?? null;
+  if (kind === 'program' || (snapshot === null && batches === null)) return null;
+  const data = unlessUndecodable(() => ({
+    commands: batches?.map((batch) => batch && convertBatch(batch)) ?? null,
+    pieces: snapshot && [...convertSnapshot(snapshot.data)],
+  }));
+  if (data === null && kind === 'key-value') {
+    throw new StoreError('foreign', where, 'it is not of a key-value store: leave out --kind');
+  }
+  // Three commands of a replica, each after its request id, also read as two commands with keys.
+  const isUnsure = data !== null && kind === undefined && snapshot === null;
+  if (isUnsure && unlessUndecodable(() => batches?.every(unpackBatch))) {
+    const text =
+      'its log fits both a key-value store and a replica: add "--kind key-value" for a folder of ' +
+      'rxraft start or rxraft node, or else "--kind program"';
+    throw new StoreError('foreign', where, text);
+  }
+  return data;
+}
+
+/** See `rawSnapshotPath`. */
+async function keepSnapshot(
+  data: Bytes,
+  { snapshots }: DiskStore<Bytes, Bytes | SnapshotFile>,
+  folder: string,
+): Promise<Bytes | SnapshotFile> {
+  const pieces = isFirstSnapshot(data) && unlessUndecodable(() => [...piecesOfFirstSnapshot(data)]);
+  if (!pieces) return data;
+  const file = await writeSnapshot(pieces, snapshots);
+  const { digest } = snapshots.describe(file);
+  await appendDurably(rawSnapshotPath(folder, digest), packRawSnapshot(data));
+  return file;
+}
+
+function appendDurably(path: string, bytes: Bytes): Promise<void> {
+  return writeFile(path, bytes, { flag: 'a', mode: fileMode, flush: true });
+}
+
+function unlessUndecodable<T>(decode: () => T): T | null {
+  try {
+    return decode();
+  } catch (error) {
+    if (error instanceof DecodeError) return null;
+    throw error;
+  }
+}
