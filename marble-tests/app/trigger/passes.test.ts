@@ -1,8 +1,10 @@
 /** A trigger comes to a full table, and leaves it again. */
+import { NEVER } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { triggerState } from '../../../adapters/app/index.js';
 import * as chain from '../../../adapters/app/data/chain.js';
 import { TriggerRegistry } from '../../../adapters/app/data/triggers.js';
+import * as duties from '../../../adapters/app/leader/trigger-duties.js';
 import { numberBytes, writeNumber } from '../../../adapters/store/index.js';
 import { app, query, revenue, Shop, trigger, version } from './shop.js';
 
@@ -186,8 +188,10 @@ it('has missed changes after a stored transaction without the mark, also after a
   expect(await shop.run(({ db }) => triggerState(db, revenue).hasMissed)).toBe(true);
 });
 
-it('sees the command that waits for the first leader with the trigger', async () => {
+it('sees the first command of its leader, also if that comes before the duties', async () => {
   const shop = await new Shop().fill(1);
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(duties, 'runTriggers').mockReturnValue(NEVER);
   await shop.deploy(version({ later: trigger('orders', revenue.run) }));
   const total = await shop.run(({ db }) => {
     db.orders.set('first', { cents: 5 });
