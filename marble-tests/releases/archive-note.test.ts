@@ -1,5 +1,5 @@
-/** A data folder with the note of an archive, in the hands of each release and each command. */
-import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
+/** A data folder with the note of an archive, in the hands of the releases and of each command. */
+import { readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import {
@@ -11,7 +11,7 @@ import {
   untilReady,
 } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
-import { current, releasesWithApps, releasesWithRelay, second, type Version } from './versions.js';
+import { baseline, current, releasesWithRelay, type Version } from './versions.js';
 
 afterEach(cleanUp);
 
@@ -43,44 +43,25 @@ async function archivedNode(writer = current) {
   return { root, data, archive, address, ask, start, runOnce };
 }
 
-it.each(releasesWithApps)(
-  '$number runs on the folder, recovers it, and keeps the note',
-  async (release) => {
-    const { data, archive, ask, start, runOnce } = await archivedNode();
-    const run = await start(release);
-    expect(await ask('get', 'color')).toContain('blue');
-    await stopAll([run]);
-    rmSync(archive, { recursive: true });
-    expect(await runOnce()).toContain(alarm);
+it('the baseline runs on the folder, recovers it, and keeps the note', async () => {
+  const { data, archive, ask, start, runOnce } = await archivedNode();
+  const run = await start(baseline);
+  expect(await ask('get', 'color')).toContain('blue');
+  await stopAll([run]);
+  rmSync(archive, { recursive: true });
+  expect(await runOnce()).toContain(alarm);
 
-    await release.rxraft('recover', '--data', data, '--cluster', 'second', '--yes');
-    await start(release, '--cluster', 'second');
-    expect(await ask('get', 'color')).toContain('blue');
-  },
-);
+  await baseline.rxraft('recover', '--data', data, '--cluster', 'second', '--yes');
+  await start(baseline, '--cluster', 'second');
+  expect(await ask('get', 'color')).toContain('blue');
+});
 
 // The note has a checksum of the archive's path, so `formats/` can't have a sample of it.
-it.each(releasesWithRelay)(
-  'misses the archive that $number has written, and that release keeps the alarm',
-  async (release) => {
-    const { archive, runOnce } = await archivedNode(release);
-    rmSync(archive, { recursive: true });
-    expect(await runOnce()).toContain(alarm);
-    expect(await runOnce(release)).toContain(alarm);
-  },
-);
-
-it('0.2, which reads no newer log, runs on its own folder with the note', async () => {
-  const { root, data, ask, start } = await archivedNode();
-  const newer = join(root, 'newer');
-  const note = readdirSync(data).find((name) => name.startsWith('archived-')) ?? '';
-  renameSync(data, newer);
-  const run = await start(second);
-  await ask('put', 'color', 'red');
-  await stopAll([run]);
-  cpSync(join(newer, note), join(data, note));
-  await start(second);
-  expect(await ask('get', 'color')).toContain('red');
+it.each(releasesWithRelay)('misses the archive that $number has written', async (release) => {
+  const { archive, runOnce } = await archivedNode(release);
+  rmSync(archive, { recursive: true });
+  expect(await runOnce()).toContain(alarm);
+  if (release === baseline) expect(await runOnce(release)).toContain(alarm);
 });
 
 it('raises the alarm in the log, the status and the metrics of each start', async () => {

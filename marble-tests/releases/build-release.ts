@@ -1,8 +1,10 @@
 /** Builds the releases from the history of this clone, once for all tests of the suite. */
-import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
+import { execFile, spawnSync } from 'node:child_process';
+import { cpSync, mkdtempSync, readdirSync, symlinkSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { build } from 'esbuild';
 import type { TestProject } from 'vitest/node';
 import { releaseCommits } from './published.js';
@@ -13,55 +15,46 @@ declare module 'vitest' {
   }
 }
 
-export async function setup(project: TestProject): Promise<() => void> {
-  const { root } = project.config;
-  const programs = ['README.md', 'docs/COOKBOOK.md', 'examples'];
-  const folders: Record<string, string> = {};
-  for (const [number, commit] of releaseCommits) {
-    folders[number] = await buildCommit(
-      root,
-      `${commit}^{commit}`,
-      number === '0.1' ? programs : [],
-    );
-  }
+const run = promisify(execFile);
+
+export async function setup(project: TestProject): Promise<() => Promise<unknown>> {
+  const builds = [...releaseCommits].map(
+    async ([number, commit]) => [number, await buildCommit(project.config.root, commit)] as const,
+  );
+  const folders = Object.fromEntries(await Promise.all(builds));
   project.provide('releaseFolders', folders);
-  return () => Object.values(folders).forEach((folder) => rmSync(folder, { recursive: true }));
+  return () => Promise.all(Object.values(folders).map((folder) => rm(folder, { recursive: true })));
 }
 
-async function buildCommit(root: string, commit: string, more: string[]): Promise<string> {
+/** Builds no declarations and no pages, because no test uses those of a release. */
+async function buildCommit(root: string, commit: string): Promise<string> {
   const exists = (name: string): boolean =>
     spawnSync('git', ['cat-file', '-e', name], { cwd: root }).status === 0;
-  if (!exists(commit)) {
+  if (!exists(`${commit}^{commit}`)) {
     throw new Error(`this clone lacks the release ${commit}: run "git fetch --unshallow"`);
   }
   const folder = mkdtempSync(join(tmpdir(), 'rxraft-release-'));
   const archive = join(folder, 'sources.tar');
   // Since 0.6, Node loads the imports and the command line from `dist/bundles`.
   const isBundled = exists(`${commit}:bundle.mjs`);
-  const parts = ['lib', 'adapters', 'package.json', 'tsconfig.json', ...more];
+  const parts = ['lib', 'adapters', 'package.json', 'tsconfig.json', ':!adapters/**/page/*'];
   if (isBundled) parts.push('bundle.mjs');
-  execFileSync('git', ['archive', '-o', archive, commit, ...parts], { cwd: root });
-  execFileSync('tar', ['-xf', archive], { cwd: folder });
+  await run('git', ['archive', '-o', archive, commit, ...parts], { cwd: root });
+  await run('tar', ['-xf', archive], { cwd: folder });
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' });
-  const entryPoints = files.filter((name) => name.endsWith('.ts'));
   await build({
     absWorkingDir: folder,
-    entryPoints,
+    entryPoints: files.filter((name) => name.endsWith('.ts')),
     outdir: 'dist',
     target: 'es2022',
     sourcemap: isBundled,
   });
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'));
-  // The release serves today's page, which saves a build. A counter imports the package it is in.
-  const counters = ['counter', 'counter-app'].map((name) => `marble-tests/releases/${name}.mjs`);
-  for (const part of ['dist/adapters/server/dashboard/page', ...counters]) {
-    cpSync(join(root, part), join(folder, part), { recursive: true });
+  // A counter imports the package that it is in.
+  for (const name of ['counter', 'counter-app', 'counter-loop']) {
+    const program = `marble-tests/releases/${name}.mjs`;
+    cpSync(join(root, program), join(folder, program));
   }
-  if (isBundled) {
-    // A bundle contains the page.
-    const page = 'dist/adapters/server/dashboard/embedded.js';
-    cpSync(join(root, page), join(folder, page));
-    execFileSync(process.execPath, ['bundle.mjs'], { cwd: folder });
-  }
+  if (isBundled) await run(process.execPath, ['bundle.mjs'], { cwd: folder });
   return folder;
 }

@@ -1,10 +1,12 @@
-/** Clients of the release work with a cluster that this version has founded. */
+/** Clients of the baseline work with a cluster that this version has founded. */
 import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { cleanUp } from '../cluster/cluster.js';
-import { current } from './versions.js';
-import { countDuring, expectCount, workloads } from './workloads.js';
+import { baseline, current } from './versions.js';
+import { countDuring, expectCount, workloadsOf } from './workloads.js';
 
 afterEach(cleanUp);
+
+const workloads = await workloadsOf(baseline);
 
 it.each(workloads)('clients write to $name, and follow it at each node', async (workload) => {
   const { addresses } = await current.cluster(workload.program);

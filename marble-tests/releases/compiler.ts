@@ -7,29 +7,11 @@ const options = {
   module: ts.ModuleKind.NodeNext,
   types: ['node'],
 };
-const plainHost = ts.createCompilerHost(options);
-const parsed = new Map<string, ts.SourceFile | undefined>();
-const host: ts.CompilerHost = {
-  ...plainHost,
-  jsDocParsingMode: ts.JSDocParsingMode.ParseForTypeErrors,
-  getSourceFile(file, settings) {
-    if (!parsed.has(file)) parsed.set(file, plainHost.getSourceFile(file, settings));
-    return parsed.get(file);
-  },
-};
 
-/**
- * Parses each file only once, so it must not change between calls. One program for all releases
- * would not do: the import paths of 0.1 augment the types of the other paths.
- */
-export const compile = (files: readonly string[]): ts.Program =>
-  ts.createProgram(files, options, host);
+export const compile = (files: readonly string[]): ts.Program => ts.createProgram(files, options);
 
 export const resolved = (checker: ts.TypeChecker, symbol: ts.Symbol): ts.Symbol =>
   symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
-
-/** No program can call it, because none can get its arguments. Their types are not public. */
-const unusable = 'replicaOn';
 
 export function exportsOf(program: ts.Program, file: string): ReadonlyMap<string, ts.Symbol> {
   const checker = program.getTypeChecker();
@@ -37,10 +19,7 @@ export function exportsOf(program: ts.Program, file: string): ReadonlyMap<string
   const module = source && checker.getSymbolAtLocation(source);
   if (module === undefined) throw new Error(`"${file}" is not a module`);
   return new Map(
-    checker
-      .getExportsOfModule(module)
-      .filter(({ name }) => name !== unusable)
-      .map((each) => [each.name, resolved(checker, each)]),
+    checker.getExportsOfModule(module).map((each) => [each.name, resolved(checker, each)]),
   );
 }
 

@@ -35,9 +35,10 @@ const counter = app({
     db.receipts.set(crypto.randomUUID(), { count });
   }),
   count: query(({ db }) => db.counts.get('all') ?? 0),
-  lines: query(({ db }) =>
-    Array.from({ length: db.counts.get('all') ?? 0 }, (_, at) => `line ${at}`),
-  ),
+  lines: query(({ db }) => {
+    const count = db.counts.get('all') ?? 0;
+    return Array.from({ length: 50 }, (_, at) => `line ${count - at}`);
+  }),
   receipts: query(({ db }) => db.receipts.byCount().count()),
 });
 
@@ -46,6 +47,7 @@ const node = startApp(counter, {
   nodes: Object.fromEntries(peers.map((peer) => peer.split('='))),
   folder: flag('data'),
   snapshotEvery: { entries: 20 },
+  ...(flag('priority') === 'never' && { priority: 'never' }),
   ...(process.argv.includes('--on-disk') && { onDisk: true }),
 });
 const server = createServer().listen(flag('listen').split(':')[1], '127.0.0.2');

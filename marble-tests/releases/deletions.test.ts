@@ -40,7 +40,7 @@ const linesOf = (text: string): object[] =>
     .split('\n')
     .map((line) => JSON.parse(line) as object);
 
-it.each(bothWays(releasesWithStateCodec))(
+it.each(bothWays)(
   'the command line of $to.number exports chosen tables of $from.number, and names the secret one',
   async ({ from, to }) => {
     const [address = ''] = await freeAddresses(1);

@@ -1,10 +1,10 @@
-/** Prints how long fast clusters of 0.7 and of this version take to replace a killed leader. */
+/** Prints how long fast clusters of the baseline and of this version take to replace a killed leader. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, expect, it } from 'vitest';
 import { clusterReport } from '../../adapters/cli/status.js';
 import { cleanUp, until } from '../cluster/cluster.js';
 import { Nodes } from '../cluster/nodes.js';
-import { current, releasesWithStateCodec, type Version } from './versions.js';
+import { baseline, current, type Version } from './versions.js';
 
 afterEach(cleanUp);
 
@@ -32,7 +32,7 @@ async function failover(cluster: Nodes, version: Version): Promise<number> {
 
 it('both versions commit after each kill of their leader', { timeout: 600_000 }, async () => {
   const runs = [];
-  for (const version of [releasesWithStateCodec[0] as Version, current]) {
+  for (const version of [baseline, current]) {
     runs.push({ version, cluster: await Nodes.start(version.runs()), times: [] as number[] });
   }
   for (let round = 0; round < rounds; round += 1) {

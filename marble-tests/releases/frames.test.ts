@@ -1,4 +1,4 @@
-/** A fast cluster emits the same actions at the same frames of virtual time as on release 0.7. */
+/** A fast cluster emits the same actions at the same frames of virtual time as on the baseline. */
 import { describe, expect, it } from 'vitest';
 import { Random } from '../../adapters/testing/simulation/faults.js';
 import type { Action } from '../../lib/index.js';
@@ -6,7 +6,7 @@ import type { ClusterOptions, Product } from '../progress/cluster.js';
 import { Cluster } from '../progress/cluster.js';
 import { seed, sized } from '../search.js';
 import type { Version } from './versions.js';
-import { current, releasesWithStateCodec } from './versions.js';
+import { baseline, current } from './versions.js';
 
 async function productOf(version: Version): Promise<Product> {
   const names = ['rxraft', 'rxraft/clock', 'rxraft/storage/memory'];
@@ -14,7 +14,7 @@ async function productOf(version: Version): Promise<Product> {
   return Object.assign({}, ...modules) as Product;
 }
 
-const released = await productOf(releasesWithStateCodec[0] as Version);
+const released = await productOf(baseline);
 const source = await productOf(current);
 
 const endMs = 40_000;
@@ -117,7 +117,7 @@ const termsOf = (emitted: readonly Emitted[], role: string): number[] =>
     action.type === 'roleChanged' && action.role === role ? [action.currentTerm] : [],
   );
 
-describe.each(['abc', 'abcde'])('the nodes %s keep the frames of 0.7', (ids) => {
+describe.each(['abc', 'abcde'])('the nodes %s keep the frames of the baseline', (ids) => {
   it.each(Object.entries(rows))('with %s', (name, row) => {
     const counts = { leaders: 0, splitVotes: 0 };
     const runs = sized({ gate: 4, campaign: 100 });

@@ -1,18 +1,23 @@
-/** The internal commands of a login, between this version and the releases. */
+/** A login beside a node of the baseline, and on the data of the releases. */
 import { betterAuth } from 'better-auth';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import type { Version } from './versions.js';
-import { current, releasesWithTriggers } from './versions.js';
+import { bothWays, current, releasesWithTriggers } from './versions.js';
 
 afterEach(cleanUp);
 
 const baseURL = 'http://127.0.0.1';
 
 /** `tryPassword` tries a wrong one. Only `a` leads. */
-async function start(version: Version, id: string, nodes: Record<string, string>) {
+async function start(
+  version: Version,
+  id: string,
+  nodes: Record<string, string>,
+  folder = temporaryFolder(),
+) {
   const { defineApp } = await version.import<typeof import('rxraft/app')>('rxraft/app');
   const { startApp } = await version.import<typeof import('rxraft/app/node')>('rxraft/app/node');
   const { defineLogin } =
@@ -26,7 +31,7 @@ async function start(version: Version, id: string, nodes: Record<string, string>
   });
   const app = login.addTo(defineApp({ user: z.string(), tables: {} }).app({}));
   const priority = id === 'a' ? 1 : 'never';
-  const node = startApp(app, { id, nodes, priority, folder: temporaryFolder(), timeoutMs: 60_000 });
+  const node = startApp(app, { id, nodes, priority, folder, timeoutMs: 60_000 });
   onTestFinished(node.stop);
   const auth = betterAuth({ ...login.options, database: login.database(node) });
   const headers = { 'content-type': 'application/json', 'x-forwarded-for': '192.0.2.1' };
@@ -34,19 +39,24 @@ async function start(version: Version, id: string, nodes: Record<string, string>
   const url = `${baseURL}/api/auth/sign-in/email`;
   const tryPassword = async () =>
     (await auth.handler(new Request(url, { method: 'POST', headers, body }))).status;
-  return { tryPassword, context: auth.$context };
+  return { tryPassword, context: auth.$context, stop: node.stop };
 }
 
-describe.each(
-  releasesWithTriggers.flatMap((release) => [
-    { leader: release, follower: current },
-    { leader: current, follower: release },
-  ]),
-)('leader $leader.number, follower $follower.number', (versions) => {
+it.each(releasesWithTriggers)('the tries that $number has stored still count', async (release) => {
+  const [a = ''] = await freeAddresses(1);
+  const folder = temporaryFolder();
+  const old = await start(release, 'a', { a }, folder);
+  expect(await old.tryPassword()).toBe(401);
+  await old.stop();
+  const now = await start(current, 'a', { a }, folder);
+  expect([await now.tryPassword(), await now.tryPassword()]).toEqual([401, 429]);
+});
+
+describe.each(bothWays)('leader $from.number, follower $to.number', ({ from, to }) => {
   async function startBoth() {
     const [a = '', b = ''] = await freeAddresses(2);
-    const leader = await start(versions.leader, 'a', { a, b });
-    return { leader, follower: await start(versions.follower, 'b', { a, b }) };
+    const leader = await start(from, 'a', { a, b });
+    return { leader, follower: await start(to, 'b', { a, b }) };
   }
 
   it('tries count for all', async () => {

@@ -1,37 +1,45 @@
 /** The pages of counter-app.mjs. */
 import { on, once } from 'node:events';
-import { firstValueFrom, map, type Observable } from 'rxjs';
-import { onTestFinished } from 'vitest';
+import { combineLatest, firstValueFrom, map, type Observable } from 'rxjs';
+import { expect, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import type { ServerFrame } from '../../adapters/app/wire/frames.js';
-import { temporaryFolder, untilReady } from '../cluster/cluster.js';
+import { temporaryFolder, until, untilReady } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { current, type Version } from './versions.js';
 import type { Workload } from './workloads.js';
 
 export interface Page {
   readonly command: { readonly add: (by: number) => Promise<number> };
-  readonly query: Record<'count' | 'receipts', () => Observable<number>> & {
+  readonly query: {
+    readonly receipts: () => Observable<number>;
     readonly lines: () => Observable<string[]>;
   };
   close(): void;
 }
 
-const program = 'marble-tests/releases/counter-app.mjs';
+export const program = 'marble-tests/releases/counter-app.mjs';
 const urlOf = (address: string): string => `ws://127.0.0.2:${address.split(':')[1]}/live`;
 
 /** Starts one node. Resolves with its URL for pages. */
-export async function startCounter(version: Version): Promise<string> {
+async function startCounter(version: Version): Promise<string> {
   const [address = ''] = await freeAddresses(1);
   version.start(['--id', 'a', '--data', temporaryFolder(), '--listen', address], program);
   await untilReady([address]);
   return urlOf(address);
 }
 
-/** In each step, three pages of the release and one of this version add 1 at the same time. */
-export async function appWorkload(release: Version): Promise<Workload> {
+/** Throws unless the lines count down from the first. */
+function countIn(lines: readonly string[]): number {
+  const count = Number(lines[0]?.slice('line '.length));
+  expect(lines).toEqual(Array.from({ length: 50 }, (_, at) => `line ${count - at}`));
+  return count;
+}
+
+/** In each step, four pages add 1 at the same time. Two of them run each of these versions. */
+export async function appWorkload(one: Version, other = one): Promise<Workload> {
   const clients = await Promise.all(
-    [release, release, release, current].map((version) =>
+    [one, other, one, other].map((version) =>
       version.import<{ connect(urls: string[], options: object): Page }>('rxraft/app/client'),
     ),
   );
@@ -39,6 +47,7 @@ export async function appWorkload(release: Version): Promise<Workload> {
   return {
     name: 'an app',
     program,
+    writesPerStep: clients.length,
     connect(addresses) {
       const options = { webSocket: WebSocket, timeoutMs: 60_000 };
       const pages = clients.map((client) => client.connect(addresses.map(urlOf), options));
@@ -49,7 +58,10 @@ export async function appWorkload(release: Version): Promise<Workload> {
           steps(Math.max(...(await Promise.all(pages.map(({ command }) => command.add(1)))))),
         // The timer of each command writes one receipt.
         read: async () => steps(await firstValueFrom(query.receipts())),
-        value$: query.count().pipe(map(steps)),
+        // Since 0.4, a page gets these lines as patches.
+        value$: combineLatest(pages.slice(0, 2).map((page) => page.query.lines())).pipe(
+          map((values) => steps(Math.min(...values.map(countIn)))),
+        ),
       };
     },
   };
@@ -102,4 +114,22 @@ function fieldsOf(frame: object): string[] {
     const varies = name === 'revision' || name === 'message';
     return `${name} ${varies ? typeof value : JSON.stringify(value)}`;
   });
+}
+
+/** Waits until the trigger of `--trigger` runs for each write. */
+export async function untilTriggerRuns([address]: readonly string[]): Promise<void> {
+  const status = async (): Promise<string> => (await fetch(`http://${address}/status`)).text();
+  await until('the trigger has begun', async () => (await status()).includes('"active"'));
+}
+
+/** The trigger has run once for each of these commands, and no node reports missed changes. */
+export async function expectTriggerTotal(
+  addresses: readonly string[],
+  total: number,
+): Promise<void> {
+  const seen = await current.rxraft('get', 'counts/seen', '--nodes', addresses.join());
+  expect(seen).toBe(`${total}\n`);
+  for (const address of addresses) {
+    expect(await (await fetch(`http://${address}/status`)).text()).not.toContain('has missed');
+  }
 }

@@ -1,13 +1,11 @@
-/** A rolling upgrade from 0.7 in a cluster with a preferred node. */
+/** A rolling upgrade in a cluster with a preferred node. */
 import { afterEach, expect, it } from 'vitest';
 import { clusterReport } from '../../adapters/cli/status.js';
 import { cleanUp, untilReady } from '../cluster/cluster.js';
-import { current, releasesWithStateCodec, type Version } from './versions.js';
+import { baseline, current, type Version } from './versions.js';
 import { countDuring, expectCount, workloadsOf } from './workloads.js';
 
 afterEach(cleanUp);
-
-const [release] = releasesWithStateCodec as [Version];
 
 it.each([
   ['first', [0, 1, 2], []],
@@ -17,8 +15,8 @@ it.each([
   'the preferred node leads after each step of an upgrade in which it is the %s',
   { timeout: 300_000 },
   async (_, order, newFlags) => {
-    const [workload] = await workloadsOf(release);
-    const cluster = await release.cluster();
+    const [workload] = await workloadsOf(baseline);
+    const cluster = await baseline.cluster();
     const leader = async (): Promise<unknown> => (await clusterReport(cluster.addresses)).leader;
     const restart = async (at: number, version: Version): Promise<void> => {
       await cluster.stop('SIGTERM', [at]);
@@ -26,7 +24,7 @@ it.each([
       cluster.at(at).launch({ ...version.runs(), flags });
       await untilReady(cluster.addresses);
     };
-    for (const at of [0, 1, 2]) await restart(at, release);
+    for (const at of [0, 1, 2]) await restart(at, baseline);
 
     const count = await countDuring(workload.connect(cluster.addresses), async (moreWrites) => {
       for (const at of order) {

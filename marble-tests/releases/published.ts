@@ -10,3 +10,6 @@ export const releaseCommits: ReadonlyMap<string, string> = new Map(
     commit,
   ]),
 );
+
+/** The oldest release whose documented programs, nodes and clients work with this version. */
+export const baselineNumber = '0.8';

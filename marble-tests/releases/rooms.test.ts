@@ -7,7 +7,7 @@ import type * as Relay from '../../adapters/relay/relay.js';
 import type * as Rooms from '../../adapters/room/room.js';
 import type * as Memory from '../../adapters/storage/memory-store.js';
 import type { Version } from './versions.js';
-import { current, releasesWithRelay, releasesWithRooms } from './versions.js';
+import { baseline, current } from './versions.js';
 
 type Game = Rooms.Room<number, number, number, string>;
 type Options = Partial<Rooms.RoomOptions<number, number, number, string>>;
@@ -44,10 +44,10 @@ const membersOf = async ({ members$ }: Game) =>
     )
     .join('');
 
-describe.each(releasesWithRooms)('beside pages of $number', (older) => {
+describe('beside pages of the baseline', () => {
   it('an older leader gives a guest no vote, and takes a member that rejoins', async () => {
     const enter = newRoom();
-    const { game: host } = await enter(older, 'a', { create: true });
+    const { game: host } = await enter(baseline, 'a', { create: true });
     await host.dispatch(1);
     const { game: guest } = await enter(current, 'b', { mayVote: false });
     expect(await guest.dispatch(2)).toBe(3);
@@ -61,9 +61,9 @@ describe.each(releasesWithRooms)('beside pages of $number', (older) => {
   it('older pages stay online in an idle room, and elect a leader when it goes', async () => {
     const enter = newRoom();
     const host = await enter(current, 'a', { create: true });
-    const { game: b } = await enter(older, 'b');
+    const { game: b } = await enter(baseline, 'b');
     await b.dispatch(1);
-    const { game: c } = await enter(older, 'c');
+    const { game: c } = await enter(baseline, 'c');
     await expect.poll(() => membersOf(c), { timeout: 30_000 }).toBe('ABC');
     await expect.poll(() => membersOf(b), { timeout: 30_000 }).toBe('ABC');
     let changes = -1;
@@ -75,13 +75,8 @@ describe.each(releasesWithRooms)('beside pages of $number', (older) => {
   });
 });
 
-it.each(
-  releasesWithRelay.flatMap((release) => [
-    { release, server: release },
-    { release, server: current },
-  ]),
-)('pages of $release.number meet new ones at the relay $server.number', async (versions) => {
-  const { relay } = await versions.server.import<typeof Relay>('rxraft/relay');
+it.each([baseline, current])('old pages meet new ones at the relay of $number', async (server) => {
+  const { relay } = await server.import<typeof Relay>('rxraft/relay');
   const url = await new Promise<string>((resolve, error) => {
     const running = relay({ listen: '127.0.0.1:0' }).subscribe({
       next: (event) => event.type === 'listening' && resolve(`${event.url}/game`),
@@ -94,7 +89,7 @@ it.each(
     const channels = webSocketChannel(url, { webSocket: WebSocket });
     return (await newRoom()(version, about, { channels, create, timeoutMs: 60_000 })).game;
   };
-  const host = await enter(versions.release, 'a', true);
+  const host = await enter(baseline, 'a', true);
   const guest = await enter(current, 'b', false);
   expect([await guest.dispatch(1), await host.dispatch(2)]).toEqual([1, 3]);
 });

@@ -5,17 +5,15 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { List } from 'immutable';
 import { pipe, Subject, Subscription, tap } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { sealSaved } from '../../adapters/codec/state-codec.js';
 import type { Codec } from '../../adapters/codec/values.js';
 import type { Room } from '../../adapters/room/room.js';
 import type { Action } from '../../lib/index.js';
 import { freeAddresses } from '../free-addresses.js';
 import { fakeLocks } from '../storage/fake-locks.js';
 import { expectedAfter, type Sample, samples, stateAfter, withOrder, words } from './states.js';
-import { bothWays, releasesWithStateCodec, type Version } from './versions.js';
+import { baseline, bothWays, current, releasesWithStateCodec, type Version } from './versions.js';
 
 const scratch = mkdtempSync(join(tmpdir(), 'rxraft-'));
 const newPlace = (): string => mkdtempSync(join(scratch, 'node-'));
@@ -172,8 +170,15 @@ async function openDisk(version: Version, node: string, folder: string) {
   return { store: { ...disk, storage }, actions };
 }
 
-describe.each(bothWays(releasesWithStateCodec))('from $from.number to $to.number', (versions) => {
-  const { from, to } = versions;
+/** The data of each release opens, and the baseline also opens that of this version. */
+const openings = [
+  ...releasesWithStateCodec.map((from) => ({ from, to: current })),
+  { from: current, to: baseline },
+];
+
+describe.each(openings)('stored by $from.number, opened by $to.number', ({ from, to }) => {
+  /** The version of the other nodes afterwards. */
+  const peer = from === baseline || from === current ? from : to;
 
   it.each(socketSetups)('$state in $store: the store opens, and continues', async (setup) => {
     const start = await groupOf(setup);
@@ -190,22 +195,6 @@ describe.each(bothWays(releasesWithStateCodec))('from $from.number to $to.number
     );
   });
 
-  it.each([...socketSetups, ...channelSetups])(
-    '$state in $store: a late node gets the snapshot over $network',
-    async (setup) => {
-      const start = await groupOf(setup);
-      const leader = await start(from, 'a', newPlace());
-      await dispatchWords(leader.machine.dispatch, leader.actions, leader.machine.takeSnapshot);
-      const late = await start(to, 'b', newPlace());
-      const { clusterOf } = await partsOf(from);
-      await leader.machine.changeConfig({ ...clusterOf(['a']), nonVoters: ['b'] });
-
-      await expect.poll(() => late.machine.appliedIndex, often).toBe(leader.machine.appliedIndex);
-      expect(late.actions.map(({ type }) => type)).toContain('restore');
-      expect(withOrder(late.machine.state)).toEqual(expectedAfter(samples[setup.state], words));
-    },
-  );
-
   it.each(['Maps and Sets', 'a Map of several pieces'] as const)(
     '%s: stateCodec decodes the bytes',
     async (name) => {
@@ -219,7 +208,7 @@ describe.each(bothWays(releasesWithStateCodec))('from $from.number to $to.number
   const sample = samples['Maps and Sets'];
   const options = { ...sample, snapshotEvery: { commands: 4 }, timeoutMs: 60_000 };
 
-  it('a customReplica on diskStore opens, and forwards to the other version', async () => {
+  it('a customReplica on diskStore opens, and forwards to its leader', async () => {
     const relay$ = new Subject<string>();
     const folders = { a: newPlace(), b: newPlace() };
     const start = async (version: Version, id: 'a' | 'b') => {
@@ -249,13 +238,14 @@ describe.each(bothWays(releasesWithStateCodec))('from $from.number to $to.number
     };
     const [leader, follower] = [await start(from, 'a'), await start(from, 'b')];
     await dispatchWords((word) => follower.node.dispatch(word), follower.actions);
-    await follower.node.stop();
+    await Promise.all([leader.node.stop(), follower.node.stop()]);
 
+    const other = await start(peer, 'a');
     const { node, recovered } = await start(to, 'b');
     expect(recovered.snapshot).toBeTruthy();
     expect(await node.dispatch('honey')).toBe(5);
     const expected = expectedAfter(sample, [...words, 'honey']);
-    expect([await node.read(withOrder), await leader.node.read(withOrder)]).toEqual([
+    expect([await node.read(withOrder), await other.node.read(withOrder)]).toEqual([
       expected,
       expected,
     ]);
@@ -285,8 +275,7 @@ describe.each(bothWays(releasesWithStateCodec))('from $from.number to $to.number
     };
     const folder = newPlace();
     const founder = await enter(from, folder, true);
-    // A room keeps 256 KiB of its log, so a newcomer can't get the first move from there. The
-    // other moves are small, because a leader of 0.7 on diskStore sends only the last 256 KiB.
+    // A room keeps 256 KiB of its log, so a newcomer can't get the first move from there.
     const move = (word: string) =>
       founder.game.dispatch({ word, padding: word === words[0] ? '.'.repeat(300_000) : '' });
     await dispatchWords(move, founder.actions);
@@ -295,7 +284,7 @@ describe.each(bothWays(releasesWithStateCodec))('from $from.number to $to.number
     const host = await enter(to, folder, true);
     expect(host.recovered.snapshot).toBeTruthy();
     expect(host.game.id).toBe(founder.game.id);
-    const newcomer = await enter(from, newPlace(), false);
+    const newcomer = await enter(peer, newPlace(), false);
     expect(await newcomer.game.dispatch({ word: 'honey' })).toBe(5);
     const expected = expectedAfter(sample, [...words, 'honey']);
     for (const { game } of [host, newcomer]) expect(await game.read(withOrder)).toEqual(expected);
@@ -303,8 +292,20 @@ describe.each(bothWays(releasesWithStateCodec))('from $from.number to $to.number
   });
 });
 
-it('0.7 refuses the collections that an own save has returned, and gives its load no wrapper', async () => {
-  const { stateCodec, valueCodec } = await partsOf(releasesWithStateCodec[0] as Version);
-  const { $sealedState } = sealSaved({ list: List([1]) }, List());
-  expect(() => stateCodec(valueCodec()).decode($sealedState)).toThrow('unknown type');
+describe.each(bothWays)('sent by $from.number to $to.number', ({ from, to }) => {
+  it.each([...socketSetups, ...channelSetups])(
+    '$state in $store: a late node gets the snapshot over $network',
+    async (setup) => {
+      const start = await groupOf(setup);
+      const leader = await start(from, 'a', newPlace());
+      await dispatchWords(leader.machine.dispatch, leader.actions, leader.machine.takeSnapshot);
+      const late = await start(to, 'b', newPlace());
+      const { clusterOf } = await partsOf(from);
+      await leader.machine.changeConfig({ ...clusterOf(['a']), nonVoters: ['b'] });
+
+      await expect.poll(() => late.machine.appliedIndex, often).toBe(leader.machine.appliedIndex);
+      expect(late.actions.map(({ type }) => type)).toContain('restore');
+      expect(withOrder(late.machine.state)).toEqual(expectedAfter(samples[setup.state], words));
+    },
+  );
 });

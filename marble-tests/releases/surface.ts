@@ -1,15 +1,7 @@
-/** Asks a built version for its exports, flags and routes. Each line is one fact. */
+/** Asks a built version for its flags and routes. Each line is one fact. */
 import { temporaryFolder, until, untilReady } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
-import { current, first, second, type Version } from './versions.js';
-
-export async function valuesOf(version: Version): Promise<string[]> {
-  const facts: string[] = [];
-  for (const path of version.entryPoints.keys()) {
-    facts.push(...Object.keys(await version.import<object>(path)).map((name) => `${path} ${name}`));
-  }
-  return facts;
-}
+import { current, type Version } from './versions.js';
 
 export async function flagsOf(version: Version): Promise<string[]> {
   const run = current.start([version.bin], 'marble-tests/releases/help-texts.mjs');
@@ -53,7 +45,7 @@ const transaction = JSON.stringify({
   ],
 });
 
-/** Since 0.3. `LEASE` is the last one that the node has granted. */
+/** `LEASE` is the last one that the node has granted. */
 const orderedRequests = [
   ...['POST /txn', 'POST /txn', 'GET /txn', 'PUT /kv/e?ttl=600&if-absent', 'GET /kv/e'],
   ...['GET /kv/e If-None-Match ETAG', 'GET /kv/?prefix=', 'GET /kv/?start=a&end=z&reverse&limit=1'],
@@ -70,10 +62,8 @@ export async function routesOf(version: Version): Promise<string[]> {
   const facts: string[] = [];
   let etag = '';
   let lease = 0;
-  const isOrdered = ![first.number, second.number].includes(version.number);
-  if (isOrdered)
-    await until('lists', async () => (await fetch(`http://${address}/kv/?prefix=`)).ok);
-  for (const request of [...requests, ...(isOrdered ? orderedRequests : [])]) {
+  await until('lists', async () => (await fetch(`http://${address}/kv/?prefix=`)).ok);
+  for (const request of [...requests, ...orderedRequests]) {
     const [method = '', path = '', header, value = ''] = request.split(' ');
     const response = await fetch(`http://${address}${path.replace('LEASE', String(lease))}`, {
       method,

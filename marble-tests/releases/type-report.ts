@@ -32,10 +32,10 @@ export function typeReport(declarations: ReadonlyMap<string, string>): string {
   });
   reached.forEach(visit);
   const printer = ts.createPrinter({ removeComments: true });
-  const declarations = [...reached].map((node) =>
+  const printed = [...reached].map((node) =>
     printer
       .printNode(ts.EmitHint.Unspecified, node, node.getSourceFile())
       .replace(/^(export )?(declare )?|\n *(private |#private).*|import\(".*?"\)\./g, ''),
   );
-  return `${[...lists, ...declarations.sort()].join('\n')}\n`;
+  return `${[...lists, ...printed.sort()].join('\n')}\n`;
 }

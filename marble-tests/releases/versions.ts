@@ -3,16 +3,12 @@
  *
  * The suite builds each release from git, and checks that:
  *
- * - each export, flag, route, field, metric and frame of a release is still there. No option
- *   becomes narrower or required, and no result optional; unions may grow;
- * - its folders, backups, certificates and IndexedDB databases open, and its clients and pages work
- *   with new nodes;
- * - since 0.7, its snapshots with Maps, Sets, collections of `immutable` or a custom codec open
- *   from disk and IndexedDB, and reach a late node, in both directions between the versions;
- * - a fast cluster emits the same actions at the same times as on 0.7, also with restarts,
- *   partitions, split votes and priorities;
- * - a key-value store, a `replica()` and an app survive a rolling upgrade under load, also with a
- *   rollback and with empty disks.
+ * - the data of every release opens: folders, backups, archives, snapshots and IndexedDB databases;
+ * - the names, commands, flags and programs in the manual of the baseline still work, and so do its
+ *   routes, metrics and frames;
+ * - the nodes, clients, pages and rooms of the baseline work beside those of this version, also
+ *   during a rolling upgrade under load, and on the way back;
+ * - a fast cluster emits the same actions at the same times as on the baseline.
  */
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,6 +17,7 @@ import { inject } from 'vitest';
 import { Run, type RunOptions } from '../cluster/cluster.js';
 import { Nodes } from '../cluster/nodes.js';
 import { entryPointsOf } from '../entry-points.js';
+import { baselineNumber } from './published.js';
 
 export const commandLine = 'dist/adapters/cli/main.js';
 
@@ -84,7 +81,7 @@ const all = Object.entries(inject('releaseFolders'))
   .sort((a, b) => a.number.localeCompare(b.number, 'en', { numeric: true }));
 
 export const [first, second, third] = all as [Version, Version, Version];
-/** 0.2 and later: their nodes and clients work with those of this version. */
+/** 0.2 and later: their data opens without `rxraft migrate`. */
 export const releases = all.slice(1);
 /** 0.3 and later: they also have apps and transactions. */
 export const releasesWithApps = all.slice(2);
@@ -92,18 +89,15 @@ export const releasesWithApps = all.slice(2);
 export const releasesWithFiles = all.slice(3);
 /** 0.5 and later: they also have triggers, and count the tries of passwords together. */
 export const releasesWithTriggers = all.slice(4);
-/** 0.5 and later: they also have rooms. */
-export const releasesWithRooms = all.slice(4);
 /** 0.6 and later: they also have the relay, `rxraft hold`, and the alarm for a lost archive. */
 export const releasesWithRelay = all.slice(5);
 /** 0.7 and later: they also have snapshots by codec, `export --deleted`, and branded errors. */
 export const releasesWithStateCodec = all.slice(6);
+export const baseline = all.find(({ number }) => number === baselineNumber) as Version;
 export const current = new Version('current', fileURLToPath(new URL('../../', import.meta.url)));
 
-/** Each of these releases with this version, in both orders. */
-export function bothWays(versions: readonly Version[]): { from: Version; to: Version }[] {
-  return versions.flatMap((release) => [
-    { from: release, to: current },
-    { from: current, to: release },
-  ]);
-}
+/** The baseline and this version, in both orders. */
+export const bothWays = [
+  { from: baseline, to: current },
+  { from: current, to: baseline },
+];

@@ -1,32 +1,35 @@
-/** A counter in the key-value store, and one in a `replica()`, used by clients of a release. */
+/** Counters in the key-value store, in a `replica()` and on the bare operator. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { firstValueFrom, map, mergeMap, type Observable } from 'rxjs';
+import { exhaustMap, firstValueFrom, map, mergeMap, type Observable, timer } from 'rxjs';
 import { expect, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import { until } from '../cluster/cluster.js';
-import { commandLine, second, type Version } from './versions.js';
+import { commandLine, type Version } from './versions.js';
 
 type StoreModule = typeof import('rxraft/key-value');
 type ClientModule = typeof import('rxraft/client');
-
-export const { keyValueClient } = await second.import<StoreModule>('rxraft/key-value');
 
 interface Counter {
   /** Raises the counter to `next`, and returns its value. It is safe to repeat. */
   readonly increment: (next: number) => Promise<number>;
   /** The value that the connected node has. */
   readonly read: () => Promise<number>;
+  /** The values that a follower of the counter sees. */
   readonly value$: Observable<number>;
 }
 
 export interface Workload {
   readonly name: string;
   readonly program: string;
+  readonly writesPerStep: number;
   /** The connection ends with the test. */
   readonly connect: (addresses: readonly string[]) => Counter;
 }
 
 const options = { webSocket: WebSocket };
+
+/** The writers that write at the same time, in each step of a counter. */
+const writers = [0, 1, 2, 3];
 
 function keyCounter(module: StoreModule, addresses: readonly string[]): Counter {
   const store = module.keyValueClient(addresses, options);
@@ -61,10 +64,14 @@ function reducerCounter({ client, observe }: ClientModule, addresses: readonly s
   onTestFinished(() => counter.close());
   const reducer = (sum: number, by: number) => ({ state: sum + by, result: sum + by });
   const { state$ } = observe(addresses, { ...options, reducer });
+  const value$ = state$.pipe(map((sum) => sum / writers.length));
   return {
-    increment: (next) => counter.dispatch(1, { requestId: `to ${next}` }),
-    read: () => firstValueFrom(state$),
-    value$: state$,
+    async increment(next) {
+      const sums = writers.map((at) => counter.dispatch(1, { requestId: `${at} to ${next}` }));
+      return Math.max(...(await Promise.all(sums))) / writers.length;
+    },
+    read: () => firstValueFrom(value$),
+    value$,
   };
 }
 
@@ -75,25 +82,55 @@ export async function workloadsOf(release: Version): Promise<[store: Workload, r
     {
       name: 'the key-value store',
       program: commandLine,
+      writesPerStep: 1,
       connect: (addresses) => keyCounter(store, addresses),
     },
     {
       name: 'a replica',
       program: 'marble-tests/releases/counter.mjs',
+      writesPerStep: writers.length,
       connect: (addresses) => reducerCounter(client, addresses),
     },
   ];
 }
 
-export const workloads = await workloadsOf(second);
+/** Sends a request to each node of counter-loop.mjs in turn, until one succeeds. */
+export async function askAny(addresses: readonly string[], path: string): Promise<number> {
+  let answer = NaN;
+  await until(`a node answers ${path}`, async () => {
+    for (const address of addresses) {
+      const response = await fetch(`http://${address}${path}`).catch(() => null);
+      const text = await response?.text().catch(() => undefined);
+      if (!response?.ok || text === undefined) continue;
+      answer = Number(text);
+      return true;
+    }
+    return false;
+  });
+  return answer;
+}
+
+export const operatorWorkload: Workload = {
+  name: 'the bare operator',
+  program: 'marble-tests/releases/counter-loop.mjs',
+  writesPerStep: writers.length,
+  connect: (addresses) => ({
+    async increment(next) {
+      const counts = writers.map((at) => askAny(addresses, `/raise/${at}/${next}`));
+      return Math.min(...(await Promise.all(counts)));
+    },
+    read: () => askAny(addresses, '/local'),
+    value$: timer(0, 200).pipe(exhaustMap(() => askAny(addresses, '/read'))),
+  }),
+};
 
 /**
  * Counts while `work` runs, and returns the last value. Each write builds on the one before, so a
- * lost or doubled write fails the next. `moreWrites` waits for more than a snapshot's worth.
+ * lost or doubled write fails the next. `moreWrites` waits for some steps, by default for more than a snapshot's worth.
  */
 export async function countDuring(
   counter: Counter,
-  work: (moreWrites: () => Promise<void>) => Promise<void>,
+  work: (moreWrites: (steps?: number) => Promise<void>) => Promise<void>,
 ): Promise<number> {
   let count = 0;
   const done = new AbortController();
@@ -108,8 +145,8 @@ export async function countDuring(
   const write = async (): Promise<void> => {
     for (; !done.signal.aborted; count += 1) expect(await increment(20)).toBe(count + 1);
   };
-  const moreWrites = (): Promise<void> => {
-    const goal = count + 30;
+  const moreWrites = (steps = 30): Promise<void> => {
+    const goal = count + steps;
     return until('further writes', async () => count >= goal, 60_000);
   };
   await Promise.all([write(), work(moreWrites).finally(() => done.abort())]);
