@@ -158,6 +158,7 @@ const importsGoDown = [
 const releaseFiles = [
   'cli/migrate/**/*',
   'replica/formats',
+  'replica/older-members',
   '**/first-*',
   'reducer/state/decode-state',
   'app/leader/calls',

@@ -65,7 +65,7 @@ const nodeStatus = v.object({
   cluster: v.string(),
   address: v.string(),
   pid: count,
-  /** Of rxraft, such as `0.9`. Release 0.8 reports none. */
+  /** Of rxraft, such as `0.9`. See `older-members.ts` for nodes that report none. */
   release: v.optional(v.string()),
   role: v.picklist(['follower', 'candidate', 'leader']),
   term: count,

@@ -42,7 +42,7 @@ function start(statuses: Record<string, object>, members = config) {
   );
   const running = merge(older.duty({ scheduler: asyncScheduler }), network(action$)).subscribe({
     next: () => passed.push('received'),
-    error: (error: Error) => onEnd(error.message),
+    error: (error: unknown) => void onEnd(error),
   });
   onTestFinished(() => running.unsubscribe());
   return {

@@ -1,5 +1,5 @@
 /** The limits of kept request ids, which depend only on the log (E13). */
-import { assert, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { OutcomeUnknown } from '../../adapters/errors.js';
 import { parseRequestId, RequestIds } from '../../adapters/replica/requests/command-log.js';
 import {
@@ -10,7 +10,6 @@ import {
   rememberedClients,
   maxErrorLength,
 } from '../../adapters/replica/state/sessions.js';
-import { ReplicaNode } from '../../adapters/replica/replica-node.js';
 import { DecodeError } from '../../adapters/codec/values.js';
 import { memoryInUse } from '../memory.js';
 import { outcomeOf } from '../stepped-time.js';
@@ -183,10 +182,7 @@ describe('of a client that numbers its commands', () => {
   });
 });
 
-it.each([
-  ['all nodes drop it', false, '2,2,2'],
-  ['it stays if a member can not read the entry for that', true, '1,1,1'],
-])('after a day with a request id, %s', async (_, isOlder, last) => {
+it('after a day with a request id, all nodes drop it', async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const hourMs = 3_600_000;
@@ -196,9 +192,6 @@ it.each([
     electionTimeoutMs: { minimum: hourMs, jitter: hourMs },
     heartbeatMs: hourMs / 4,
   });
-  const member = cluster.node('c').requests;
-  assert(member instanceof ReplicaNode);
-  if (isOlder) vi.spyOn(member, 'status').mockReturnValue({ ...member.status(), logFormat: 3 });
   const counts = [];
   for (const hours of [3, 23.9, 1.2]) {
     await vi.advanceTimersByTimeAsync(hours * hourMs);
@@ -207,7 +200,7 @@ it.each([
     counts.push(cluster.ids.map((id) => cluster.node(id).state).join());
   }
   await cluster.stop();
-  expect(counts).toEqual(['1,1,1', '1,1,1', last]);
+  expect(counts).toEqual(['1,1,1', '1,1,1', '2,2,2']);
 });
 
 describe('RequestIds', () => {

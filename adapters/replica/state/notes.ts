@@ -32,7 +32,7 @@ export function noteOf(id: unknown, address: unknown): Note | null {
 }
 
 export function applyNote(notes: Map<string, string>, { note, value }: Note): void {
-  // A log of 0.2 may remove notes, but the identity of a history is final.
+  // An old log may remove notes, but the identity of a history is final.
   if (note === historyNote && notes.has(note)) return;
   if (value === null) notes.delete(note);
   else notes.set(note, value);
