@@ -59,7 +59,7 @@ it.each(manual.filter((page) => page.startsWith('docs/guides/')))(
   '%s names no earlier release',
   (page) => {
     const prose = read(page).replace(/^```[^]*?^```/gm, '');
-    const release = /(?<![\d.])0\.[1-7](?!\.?\d| (?:m?s|seconds))|(?:earlier|older) release/gi;
+    const release = /(?<![\d.])0\.[1-8](?!\.?\d| (?:m?s|seconds))|(?:earlier|older) release/gi;
     expect(prose.match(release)).toBeNull();
   },
 );

@@ -32,10 +32,7 @@ export function refuseRepeats(command: Command): void {
     if (!['--prefix <text>', '--if <value>', '--file <path>'].includes(option.flags)) continue;
     option.argParser((text: string, previous: string | undefined): string => {
       if (text === (previous ?? text)) return text;
-      // A watch changes neither keys nor files, so a warning is enough.
-      if (command.name() !== 'watch') throw new InvalidArgumentError('Give this option only once.');
-      process.stderr.write(`rxraft: only the last --${option.name()} counts\n`);
-      return text;
+      throw new InvalidArgumentError('Give this option only once.');
     });
   }
 }

@@ -102,7 +102,7 @@ it.each([
   ['txn', 'at most 16777216 bytes', '\n'.repeat(17 << 20)],
   ['replay -', 'is too long', Buffer.alloc(200 << 20)],
   ['delete --prefix a --prefix b', 'only once', ''],
-  ['watch k --prefix a --prefix b', 'only the last --prefix counts', ''],
+  ['watch k --prefix a --prefix b', 'only once', ''],
   ['put k v --if a --if b', 'only once', ''],
 ])('rxraft %s says: %s', async (line, text, input) => {
   expect(await rxraft(line, input)).toContain(text);

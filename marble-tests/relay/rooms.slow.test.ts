@@ -46,10 +46,9 @@ it('a guest joins a room of 4 MB', async () => {
   expect(at.reasons).toEqual([]);
 });
 
-describe.each([
-  ['the plain relay of release 0.5', './plain-relay.mjs'],
-  ['the wrapper in the example', '../../examples/tabs/relay.mjs'],
-])('%s', (_, file) => {
+describe('the relay of the example', () => {
+  const file = '../../examples/tabs/relay.mjs';
+
   it('serves a room, and only the pages of its origins', async () => {
     type Module = { relay: (where: object, origins: string[]) => void };
     const { relay } = (await import(
