@@ -15,7 +15,8 @@ const prelude = `
 import type { OperatorFunction } from 'rxjs';
 import { map, of } from 'rxjs';
 import type * as Raft from '../../lib/index.js';
-import { adapterOf, loop, Node, ofType, raft } from '../../lib/index.js';
+import { type AdapterName, adapterOf } from '../../lib/loop.js';
+import { loop, Node, ofType, raft } from '../../lib/index.js';
 declare const clock: OperatorFunction<Raft.ClockAction, Raft.ClockInput>;
 declare const storage: OperatorFunction<Raft.StorageAction<string, Data>, Raft.StorageInput>;
 declare const network: OperatorFunction<
@@ -32,7 +33,7 @@ interface Data { readonly state: string }
 const core = raft<string, Data>({ id: 'a' });
 export const used = [clock, storage, network, stateMachine, action, node, core];
 export const usedToo = [of, map, ofType, adapterOf, loop];
-export type Used = Raft.Input;
+export type Used = Raft.Input | AdapterName;
 `;
 
 interface Example {
@@ -133,9 +134,9 @@ const examples: Example[] = [
   {
     about: 'a table of adapters that sends an action nowhere',
     wrong:
-      'export const t: Record<string, Raft.AdapterName | null> = { ...adapterOf, apply: "printer" };',
+      'export const t: Record<string, AdapterName | null> = { ...adapterOf, apply: "printer" };',
     right:
-      'export const t: Record<string, Raft.AdapterName | null> = { ...adapterOf, apply: "stateMachine" };',
+      'export const t: Record<string, AdapterName | null> = { ...adapterOf, apply: "stateMachine" };',
     complaint: /'"printer"' is not assignable/,
   },
   {
