@@ -4,7 +4,7 @@ export { StoreError } from '../storage/store.js';
 export { validateAllowedOrigin } from './access.js';
 export type { ServerEvent } from './event-stream.js';
 export type { Route } from './http.js';
-export type { Cursor, DataTable, Sheet, SheetRow } from './dashboard/protocol.js';
+export type { Cursor, Sheet, SheetRow } from './dashboard/protocol.js';
 export { maxAppFrameBytes } from './dashboard/protocol.js';
 export type {
   AppRequest,

@@ -80,7 +80,7 @@ const all = Object.entries(inject('releaseFolders'))
   .map(([number, folder]) => new Version(number, folder))
   .sort((a, b) => a.number.localeCompare(b.number, 'en', { numeric: true }));
 
-export const [first, second, third] = all as [Version, Version, Version];
+export const [first, second] = all as [Version, Version];
 /** 0.2 and later: their data opens without `rxraft migrate`. */
 export const releases = all.slice(1);
 /** 0.3 and later: they also have apps and transactions. */
