@@ -6,7 +6,7 @@ import { ConfigError } from '../../lib/config.js';
 import type { PreviousReducer } from '../reducer/state/versions.js';
 import { commandsPerEntry } from '../state-machine/options.js';
 import type { JobClaim, Jobs } from './jobs.js';
-import { jobs } from './jobs.js';
+import { jobs, knownFirings } from './jobs.js';
 import type { LockResult, Locks } from './locks.js';
 import { locks } from './locks.js';
 import type { Rates } from './rates.js';
@@ -107,13 +107,19 @@ function upgradeOf(slice: AnySlice): Omit<FirstRecipes<unknown>, 'version'> | nu
     return { previous: firstLocks, migrate };
   }
   if (slice.reducer === jobs.reducer) {
-    const migrate = (state: ByName<number>): Jobs => mapValues(state, (firing) => [firing]);
+    const migrate = (state: ByName<number>): Jobs => mapValues(state, firingsUpTo);
     return { previous: firstJobs, migrate };
   }
   if (slice.reducer !== rates.reducer) return null;
   const migrate = (state: FirstRates): Rates =>
     mapValues(state, ([window, leased]) => ({ window, ageMs: 0, leased }));
   return { previous: firstRates, migrate };
+}
+
+/** The old jobs counted each firing up to the newest one as done. */
+function firingsUpTo(newest: number): number[] {
+  const earlier = Array.from({ length: knownFirings - 1 }, (_, at) => newest - 1 - at);
+  return [...earlier.filter((firing) => firing >= 0).reverse(), newest];
 }
 
 function mapValues<A, B>(all: ByName<A>, convert: (value: A, name: string) => B): ByName<B> {
@@ -125,9 +131,9 @@ function mapValues<A, B>(all: ByName<A>, convert: (value: A, name: string) => B)
  * `...slices(parts)`, or of a single recipe such as `...locks`. It makes today's recipes version 2
  * of the reducer, and the old ones version 1. Stop all nodes before the first start with it.
  *
- * A lock keeps its owner and token, and is free after 10 seconds without a renewal. A job keeps its
- * last firing. A rate window keeps its leased permits, and lasts for one more `windowMs`. Until
- * version 2 is active, `rateLease` rejects with CommandFailed.
+ * A lock keeps its owner and token, and is free after 10 seconds without a renewal. The last 200
+ * firings of a job count as done. A rate window keeps its leased permits, and lasts for one more
+ * `windowMs`. Until version 2 is active, `rateLease` rejects with CommandFailed.
  *
  * If your own reducer wraps a recipe, build your versions from `previous` and `migrate` of
  * `fromFirstRecipes(locks)`. Throws a ConfigError if it gets none of the three recipes.

@@ -45,7 +45,7 @@ export interface JobClaim {
  * The marks kept for each job. A firing is looked up, not compared with the highest one: when a
  * wrong clock is corrected, the numbers are lower again.
  */
-const knownFirings = 200;
+export const knownFirings = 200;
 
 /** The marks of this many removed jobs are kept, so that their firings do not run again. */
 const knownRemovals = 1000;

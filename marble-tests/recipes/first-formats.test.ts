@@ -36,7 +36,7 @@ const commands = {
 const bytesOf = (command: unknown): Uint8Array => codecsOf().commands.encode(command);
 
 describe.each([
-  ['jobs', 0, { j: [7] }],
+  ['jobs', 0, { j: [0, 1, 2, 3, 4, 5, 6, 7] }],
   ['locks', 1, { l: { owner: 'ann', token: 4096, renewed: 4096, forMs: 10_000 } }],
   ['rates', 1, { r: { window: 9, ageMs: 0, leased: 2 } }],
 ] as const)('old %s', (name, warnings, converted) => {
@@ -87,6 +87,11 @@ it.each([
   expect(machine.apply(bytes, at).isChanged).toBe(true);
 });
 
+it('a job remembers as many firings before its last one as a new job would', () => {
+  const { j = [] } = fromFirstRecipes(jobs).migrate({ j: 30_000_000 } as never);
+  expect([j.length, j[0], j.at(-1)]).toEqual([200, 29_999_801, 30_000_000]);
+});
+
 it.each([settings, { settings }, slices(parts)])('refuses what has no old format', (given) => {
   expect(() => fromFirstRecipes(given as AnySlice)).toThrow('give it locks, jobs or rates');
 });
@@ -128,7 +133,7 @@ it("three nodes go on with today's operators", async () => {
   });
   expect(await firstValueFrom(lock$)).toBe(token);
   const runs = nodes.map((each) =>
-    runOnce(slice(each, parts, 'jobs'), 'j', of(7, 8), (n) => of(n)),
+    runOnce(slice(each, parts, 'jobs'), 'j', of(5, 6, 7, 8), (n) => of(n)),
   );
   expect(await Promise.any(runs.map((run$) => firstValueFrom(run$)))).toBe(8);
   const isAllowed = rateLease(slice(node, parts, 'rates'), { key: 'r', limit: 3, windowMs: 1e9 });
