@@ -8,6 +8,7 @@ import type { Applied, Pieces, Service } from '../replica/machine.js';
 import type { NodeView } from '../replica/node-view.js';
 import type { StartedNode } from '../replica/replica-node.js';
 import type { StatusTracker } from '../replica/status.js';
+import type { RequestId } from '../replica/requests/command-log.js';
 import { AppliedEvents } from '../state-machine/applied-events.js';
 import type { CommandPosition } from '../state-machine/options.js';
 import { ReducerMachine } from './machine.js';
@@ -75,11 +76,11 @@ class ObservedMachine<State, Command, Result> extends ReducerMachine<State, Comm
     return { ...service, duties: [...service.duties, forward] };
   }
 
-  override apply(bytes: Uint8Array, at: CommandPosition): Applied {
+  override apply(bytes: Uint8Array, at: CommandPosition, requestId?: RequestId): Applied {
     this.noteVersion();
-    if (!this.events.beforeCommand(at)) return super.apply(bytes, at);
+    if (!this.events.beforeCommand(at)) return super.apply(bytes, at, requestId);
     try {
-      const applied = super.apply(bytes, at);
+      const applied = super.apply(bytes, at, requestId);
       this.report(bytes, at, () => ({ result: this.codecs.results.decode(applied.result) }));
       return applied;
     } catch (error) {

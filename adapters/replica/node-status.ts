@@ -92,7 +92,7 @@ const nodeStatus = v.object({
   /** How often it has stopped leading in the last minute, other than by a transfer. */
   timesDeposed: v.optional(count),
   logFormat: v.optional(count),
-  /** Only until a store is upgraded. On the leader: the members that lack the format, or are silent. */
+  /** Only until a store is upgraded. On the leader: the members that it waits for. */
   upgradeAwaits: v.optional(v.array(v.string())),
   history: v.optional(v.string()),
   keepsNotes: v.optional(v.boolean()),

@@ -4,6 +4,7 @@ import { ReducerMachine } from '../reducer/machine.js';
 import { onEach } from '../replica/duties/duty.js';
 import type { Applied as AppliedBytes, Machine, Pieces, Service } from '../replica/machine.js';
 import type { NodeView } from '../replica/node-view.js';
+import type { RequestId } from '../replica/requests/command-log.js';
 import type { CommandPosition } from '../state-machine/options.js';
 import type { Applied } from './options.js';
 
@@ -29,8 +30,8 @@ export class ReportingMachine<State, Command, Result> extends ReducerMachine<
     return { ...service, duties: [...service.duties, report] };
   }
 
-  override apply(bytes: Uint8Array, at: CommandPosition): AppliedBytes {
-    const applied = super.apply(bytes, at);
+  override apply(bytes: Uint8Array, at: CommandPosition, requestId?: RequestId): AppliedBytes {
+    const applied = super.apply(bytes, at, requestId);
     // An earlier run has reported the stored log.
     if (!this.applied$.observed || at.index <= this.node.stored.commit) return applied;
     // While the replay is checked, the program must not see the state.

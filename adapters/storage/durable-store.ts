@@ -105,7 +105,7 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
   const commitIndex = await readNote<LogIndex>(backend, committedKey, 0);
   let commits = commitIndexWriter(backend, commitIndex);
   const { entries } = recovered;
-  // Only a release without marks applies commands and saves neither them nor a commit index.
+  // A release without marks has saved neither them nor a commit index.
   const hasNoNotes = savedMarks === null && commitIndex === 0 && 'putUnsynced' in backend;
   const isUnmarked = hasNoNotes && entries?.commands;
   let unsaved = isUnmarked ? marksOfUnmarkedLog(lastPosition(entries).index) : null;

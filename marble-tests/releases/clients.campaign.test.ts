@@ -1,4 +1,4 @@
-/** The command line of the baseline, and the certificates of old releases, work with nodes of this version. */
+/** The baseline's command line, and the certificates of old releases, work with today's nodes. */
 import { join } from 'node:path';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';

@@ -1,4 +1,4 @@
-/** Prints how long fast clusters of the baseline and of this version take to replace a killed leader. */
+/** Prints how long clusters of the baseline and of today take to replace a killed leader. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, expect, it } from 'vitest';
 import { clusterReport } from '../../adapters/cli/status.js';

@@ -28,7 +28,7 @@ import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { fakeLocks } from '../storage/fake-locks.js';
 import { count, counter, expectCounted, oldCounter } from './first-counter.js';
-import { first, releases, type Version } from './versions.js';
+import { first, releases, second, type Version } from './versions.js';
 
 const files = vi.hoisted(() => ({ beforeCall: (): void => undefined }));
 
@@ -149,7 +149,7 @@ it('refuses a link out of the folder, and a new store that was never committed',
   for (const path of [original, join(folder, 'migration.part')]) mkdirSync(path);
   await expect(migrate(folder)).rejects.toThrow('the file CURRENT of an interrupted migration');
   writeFileSync(join(original, 'CURRENT'), '');
-  await expect(migrate(folder)).rejects.toThrow('the log of an interrupted migration');
+  await expect(migrate(folder)).rejects.toThrow('an interrupted migration has lost its log');
 });
 
 type Home = 'replica()' | 'levelStore' | 'IndexedDB';
@@ -159,7 +159,7 @@ interface Program<State, Command> extends VersionedReducer<State, Command, unkno
   readonly codecs?: object;
 }
 
-function stateOf<State>(node: Replica<State, never, unknown>): Promise<State> {
+function stateOf<State, Command>(node: Replica<State, Command, unknown>): Promise<State> {
   return node.read((state) => state).finally(() => node.stop());
 }
 
@@ -237,7 +237,7 @@ describe.each(writers)('written by %s', (number, writer) => {
     const expected = {
       ...kept,
       locks: { l: { owner: '3', token, renewed: token, forMs: 10_000 } },
-      jobs: { j: [3] },
+      jobs: { j: [0, 1, 2, 3] },
       rates: { r: { window: 4, ageMs: 0, leased: 5 } },
     };
     expect(await open(recipes.fromFirstRecipes(partsOf(recipes)))).toEqual(expected);
@@ -296,9 +296,6 @@ describe.each(writers)('written by %s', (number, writer) => {
         await expect(node.dispatch(9, { requestId: 'nine' })).rejects.toThrow('encoded');
         await fill(node);
       });
-      // The marks of 0.8 show that it has failed.
-      const allowReplayDifferences = number === '0.1';
-      expect(await open({ ...pure, reducer, allowReplayDifferences })).toEqual({ items });
       expect(await open({ ...pure, reducer })).toEqual({ items });
     });
 
@@ -323,4 +320,30 @@ describe.each(writers)('written by %s', (number, writer) => {
       expect(await open({ ...pure, codecs: { states } })).toEqual({ items });
     });
   });
+});
+
+it.each([
+  ['a result without an encoding', () => ({ state: { sum: -1 }, result: Symbol() })],
+  ['a change in place', (state: object) => ({ state: Object.assign(state, { sum: -1 }) })],
+])('a database of 0.2, which has no marks either, opens after %s', async (_, fail) => {
+  vi.stubGlobal('navigator', { locks: fakeLocks() });
+  const at = { ...place, database: temporaryFolder() };
+  const program = {
+    id: 'a',
+    initialVoters: ['a'],
+    network: ignoreElements(),
+    initialState: { sum: 0 },
+    reducer: (state: { sum: number }, by: number) =>
+      by < 0 ? (fail(state) as never) : { state: { sum: state.sum + by }, result: null },
+  };
+  type Old = { customReplica: typeof customReplica; indexedDbStore: typeof indexedDbStore };
+  const store = (await second.import<Old>('rxraft/storage/indexed-db')).indexedDbStore(at);
+  const writer = await second.import<Old>('rxraft/replica/custom');
+  const before = writer.customReplica({ ...program, store: await store });
+  await before.dispatch(40);
+  await expect(before.dispatch(-1)).rejects.toMatchObject({ name: 'CommandFailed' });
+  await before.dispatch(2);
+  await before.stop();
+  const node = customReplica({ ...program, store: await indexedDbStore(at) });
+  expect(await stateOf(node)).toEqual({ sum: 42 });
 });

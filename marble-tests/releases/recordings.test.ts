@@ -1,4 +1,4 @@
-/** What a `Recorder` of any release has written opens. The replay says where today's core differs. */
+/** A recording of any release opens. The replay says where today's core differs. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { delayWhen, filter, map, timer, VirtualTimeScheduler } from 'rxjs';

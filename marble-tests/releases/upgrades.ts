@@ -1,4 +1,4 @@
-/** Upgrades a cluster of the baseline node by node, and back, while its clients write and follow. */
+/** Upgrades a cluster of the baseline node by node, and back, while its clients write. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';

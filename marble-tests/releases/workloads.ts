@@ -126,7 +126,8 @@ export const operatorWorkload: Workload = {
 
 /**
  * Counts while `work` runs, and returns the last value. Each write builds on the one before, so a
- * lost or doubled write fails the next. `moreWrites` waits for some steps, by default for more than a snapshot's worth.
+ * lost or doubled write fails the next. `moreWrites` waits for some steps, by default for more
+ * than a snapshot's worth.
  */
 export async function countDuring(
   counter: Counter,

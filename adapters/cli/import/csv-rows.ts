@@ -175,7 +175,7 @@ function checkHeader(names: readonly string[], key: string): void {
   }
 }
 
-/** Finds the quotes in the raw text: the parser's `cast` tells them, too, but is 8 times as slow. */
+/** Finds the quotes in the raw text: with the parser's `cast`, that takes 8 times as long. */
 function cellsOf({ record, raw }: RawRow, names: readonly string[], dialect: Dialect): Cells {
   if (record.length > maxCells) throw new InputError(tooManyCells);
   if (record.length !== names.length) {

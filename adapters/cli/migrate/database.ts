@@ -15,7 +15,8 @@ export interface Database extends Readable {
 export async function openDatabase(folder: string): Promise<Database> {
   const { ClassicLevel } = await import('classic-level').catch((cause: unknown) => {
     const text =
-      'a LevelDB folder needs the package classic-level: run "npm install classic-level"';
+      'a LevelDB folder needs the package classic-level: run "npm install classic-level", ' +
+      'with --global if rxraft is installed globally';
     throw new StoreError('failed', folder, text, { cause });
   });
   const database = new ClassicLevel<Uint8Array, Uint8Array>(folder, {

@@ -141,7 +141,7 @@ async function moveFiles(folder: string): Promise<void> {
     throw new StoreError('failed', folder, text);
   }
   if (!hasDiskStore([...(await readdir(part)), ...(await readdir(folder))])) {
-    const text = `the log of an interrupted migration is missing: move CURRENT back from ${original}`;
+    const text = `an interrupted migration has lost its log: move CURRENT back from ${original}`;
     throw new StoreError('failed', folder, text);
   }
   // An earlier run may have been killed before it synced its commit or its moves.

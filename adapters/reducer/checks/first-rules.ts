@@ -3,6 +3,7 @@
  * froze nothing, and applied a command also if its result could not be encoded.
  */
 import { errorMessage } from '../../errors.js';
+import type { RequestId } from '../../replica/requests/command-log.js';
 import { fieldsOf } from '../state/misread.js';
 
 /** What V8, SpiderMonkey and JavaScriptCore throw for a frozen object, and `freeze` for a Map. */
@@ -19,4 +20,9 @@ export function describeStricterRule(error: unknown, hasNewState: boolean): stri
   }
   if (fieldsOf(error)['name'] !== 'TypeError' || !frozenText.test(text)) return null;
   return `fails now (${text}): make the reducer return a changed copy, and change nothing in place`;
+}
+
+/** Later releases give a command a binary id, unless the program chooses a text. */
+export function mayBeOfFirstRelease(requestId: RequestId | undefined): boolean {
+  return typeof requestId !== 'object';
 }

@@ -97,11 +97,11 @@ export class ReplayCheck implements Replay {
 
   /**
    * A command may have had another effect when it was first applied. `text` says why, and what to
-   * do. Throws a ReducerVersionError if no mark can show whether it had.
+   * do. Throws a ReducerVersionError if release 0.1 may have applied it, and no mark can show how.
    */
-  onSuspicion({ index }: CommandPosition, text: string): void {
+  onSuspicion({ index }: CommandPosition, text: string, mayBeFirst: boolean): void {
     const { allowsDifferences, versions, warn } = this.options;
-    const isUnmarked = index <= (this.store?.saved?.unmarked ?? 0);
+    const isUnmarked = mayBeFirst && index <= (this.store?.saved?.unmarked ?? 0);
     if (!isUnmarked && !this.isPending) return;
     const found = `log entry ${index} ${text}`;
     if (isUnmarked && allowsDifferences !== true) {
