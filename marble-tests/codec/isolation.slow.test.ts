@@ -96,13 +96,14 @@ describe('an extension of msgpackr', () => {
     const program = `
       import { runnerImport } from 'vite';
       import { addExtension } from 'msgpackr';
+      import { EMPTY } from 'rxjs';
       const file = './adapters/network/channel/channel-network.ts';
       const { module } = await runnerImport(file, { configFile: false });
       class Money {}
       addExtension({ Class: ${name}, type: 9, write: String, read: String });
       console.warn = console.log;
-      const channels = module.portsTo({});
-      for (const id of ['a', 'b']) module.channelNetwork({ cluster: 'c', id, channels });`;
+      const options = { cluster: 'c', channels: EMPTY, snapshots: { encode() {}, decode() {} } };
+      for (const id of ['a', 'b']) module.channelNetwork({ ...options, id });`;
     return execFileSync(process.execPath, ['--input-type=module', '-e', program], {
       encoding: 'utf8',
     });

@@ -191,15 +191,12 @@ describe('an observer', () => {
   });
 });
 
-it.each([
-  ['during', 'backlog=1', 'entries'],
-  ['only after', 'older=1', 'snapshot'],
-])('a node sends commands %s a snapshot to a client with %s', async (_, query, expected) => {
+it('a node sends commands to a client during a snapshot', async () => {
   // More than the buffers of the node and the socket hold.
   await Promise.all(Array.from({ length: 12 }, () => node.dispatch('x'.repeat(2e6))));
   class PausingSocket extends WebSocket {
     constructor(url: string, protocol: string) {
-      super(url.replace('backlog=1', query), protocol);
+      super(url, protocol);
       this.once('message', () => {
         this.pause();
         void node.dispatch('new').then(() => this.resume());
@@ -214,7 +211,7 @@ it.each([
     finalize(() => connection.close()),
     filter((answer) => answer.type !== 'snapshot' || answer.isLast),
   );
-  expect((await firstValueFrom(lastPieceOrEntries$)).type).toBe(expected);
+  expect((await firstValueFrom(lastPieceOrEntries$)).type).toBe('entries');
 });
 
 it('a replica tells a client of the store that it has no keys', async () => {

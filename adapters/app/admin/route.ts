@@ -4,6 +4,7 @@ import { errorMessage } from '../../errors.js';
 import { maxJsonBytes, parseJson } from '../../key-value/index.js';
 import type { Identity, Reply, Route, ServerEvent } from '../../server/index.js';
 import { jsonReply } from '../../server/index.js';
+import { timersTable } from '../data/layout.js';
 import { AppError, codes } from '../wire/errors.js';
 import type { Cancelled } from '../leader/cancel-all.js';
 import type { Dismissal } from '../leader/trigger-entries.js';
@@ -25,7 +26,12 @@ const flag = v.optional(v.boolean());
 const target = { ...place, ifRevision: v.optional(count), keepsUnknown: flag };
 export const edit = v.variant('type', [
   v.strictObject({ type: v.literal('set'), ...target, record: v.string(), skipsExisting: flag }),
-  v.strictObject({ type: v.picklist(['delete', 'retry', 'cancel', 'skip']), ...target }),
+  v.strictObject({ type: v.picklist(['delete', 'retry', 'cancel']), ...target }),
+  v.strictObject({
+    type: v.literal('skip'),
+    ...target,
+    table: v.pipe(v.string(), v.value(timersTable)),
+  }),
 ]);
 
 const edits = v.pipe(v.array(edit), v.nonEmpty());

@@ -273,7 +273,7 @@ export const doors: readonly Row[] = [
 
   ['dashboard get', 'accepted', closed, page('get', { key: 'TABLE/k' })],
   ['dashboard put', 'accepted', closed, page('put', { key: 'TABLE/k', value: '1' })],
-  ['dashboard list', 'sees', reads, page('list', { prefix: '' })],
+  ['dashboard list', 'accepted', closed, page('list', { prefix: '' })],
   ['dashboard browse', 'sees', reads, browse('TABLE')],
   ['dashboard browse, index', 'sees', reads, browse('TABLE', 'byText')],
   ['dashboard browse, timers', 'sees', readsTimers, browse('$timers')],
