@@ -4,9 +4,8 @@ import { defer, fromEvent, lastValueFrom, merge, repeat, takeUntil, tap } from '
 import type { NodeId } from '../../lib/position.js';
 import type { DialTls } from '../network/websocket/options.js';
 import { distantConnectMs, isAccessFault } from '../rpc/node-connection.js';
-import { release } from '../replica/formats.js';
+import { isOlder, oldestRelease, release } from '../replica/formats.js';
 import type { PendingWork } from '../replica/node-status.js';
-import { isOlder, oldestRelease } from '../replica/older-members.js';
 import type { NodeStatus } from '../replica/protocol.js';
 import type { MemberLimit } from '../replica/state/budget.js';
 import { stripControlChars, table, wrapped } from '../codec/text.js';

@@ -20,22 +20,13 @@ import type { NodeId } from '../../lib/position.js';
 import { hasQuorum } from '../../lib/quorum.js';
 import type { LineageCheck } from '../network/network.js';
 import { onEach } from './duties/duty.js';
-import { release } from './formats.js';
+import { isOlder, oldestRelease, release } from './formats.js';
 import type { NodeStatus } from './node-status.js';
 import type { NodeView } from './node-view.js';
 import type { TrackedStatus } from './status.js';
 
-export const oldestRelease = '0.8';
-
 /** How often a node asks an older member, or a silent one, for its status again. */
 const recheckMs = 2000;
-
-/** Release 0.8 reports no number. With a port, it always has a `pid` and `timesDeposed`. */
-export function isOlder(
-  status: Partial<Pick<NodeStatus, 'release' | 'pid' | 'timesDeposed'>>,
-): boolean {
-  return status.release === undefined && !!status.pid && status.timesDeposed === undefined;
-}
 
 /** It follows the name of the node that refuses. */
 export function refusalOf(members: readonly NodeId[]): string {

@@ -40,7 +40,9 @@ export function writeInput<C>(json: TextWriter, input: Input<C>, sizeOf: SizeOf<
 }
 
 function writeReply(json: TextWriter, reply: AppendEntriesReply): void {
-  const { from, term, round, generation, priority = 1, lastPosition: last } = reply;
+  const { from, term, round, generation, lastPosition: last } = reply;
+  // As in the core: an encoding of the user may leave it out.
+  const priority = reply.priority ?? 1;
   json.add`{"type":"received","message":{"type":"appendEntriesReply","from":"${from}",\
 "term":${term},"round":${round},"generation":${generation},"priority":${priority},\
 "refused":false,"lastPosition":{"term":${last.term},"index":${last.index}}}}`;

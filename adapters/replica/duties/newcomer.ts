@@ -3,9 +3,9 @@ import type { ClusterConfig } from '../../../lib/cluster-config.js';
 import { isMember } from '../../../lib/cluster-config.js';
 import type { NodeId } from '../../../lib/position.js';
 import { ChangeRefused } from '../../errors.js';
-import { abilities } from '../formats.js';
+import { abilities, isOlder } from '../formats.js';
 import type { NodeStatus } from '../node-status.js';
-import { isOlder, refusalOf } from '../older-members.js';
+import { refusalOf } from '../older-members.js';
 
 /** A node with this id must have answered at the address. */
 export function checkIdentity(

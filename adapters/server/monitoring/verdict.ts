@@ -5,7 +5,7 @@
 import type { Role } from '../../../lib/action.js';
 import type { LogIndex, NodeId, Term } from '../../../lib/position.js';
 import type { Health } from '../../replica/health.js';
-import { isOlder, oldestRelease } from '../../replica/older-members.js';
+import { isOlder, oldestRelease } from '../../replica/formats.js';
 import { safetyFaultOf } from './safety.js';
 
 export { conflictNotice } from './safety.js';
