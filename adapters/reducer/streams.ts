@@ -76,7 +76,7 @@ class ObservedMachine<State, Command, Result> extends ReducerMachine<State, Comm
     return { ...service, duties: [...service.duties, forward] };
   }
 
-  override apply(bytes: Uint8Array, at: CommandPosition, requestId?: RequestId): Applied {
+  override apply(bytes: Uint8Array, at: CommandPosition, requestId: RequestId | null): Applied {
     this.noteVersion();
     if (!this.events.beforeCommand(at)) return super.apply(bytes, at, requestId);
     try {

@@ -30,7 +30,11 @@ export class ReportingMachine<State, Command, Result> extends ReducerMachine<
     return { ...service, duties: [...service.duties, report] };
   }
 
-  override apply(bytes: Uint8Array, at: CommandPosition, requestId?: RequestId): AppliedBytes {
+  override apply(
+    bytes: Uint8Array,
+    at: CommandPosition,
+    requestId: RequestId | null,
+  ): AppliedBytes {
     const applied = super.apply(bytes, at, requestId);
     // An earlier run has reported the stored log.
     if (!this.applied$.observed || at.index <= this.node.stored.commit) return applied;

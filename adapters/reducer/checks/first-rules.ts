@@ -22,7 +22,10 @@ export function describeStricterRule(error: unknown, hasNewState: boolean): stri
   return `fails now (${text}): make the reducer return a changed copy, and change nothing in place`;
 }
 
-/** Later releases give a command a binary id, unless the program chooses a text. */
-export function mayBeOfFirstRelease(requestId: RequestId | undefined): boolean {
-  return typeof requestId !== 'object';
+/**
+ * Whether release 0.1 may have applied this command. Later releases give a command a binary id,
+ * unless the program chooses a text. With an id, 0.1 refused a result without an encoding, too.
+ */
+export function mayBeOfFirstRelease(requestId: RequestId | null, hasNewState = false): boolean {
+  return requestId === null || (typeof requestId === 'string' && !hasNewState);
 }

@@ -97,7 +97,7 @@ export class ReplayCheck implements Replay {
 
   /**
    * A command may have had another effect when it was first applied. `text` says why, and what to
-   * do. Throws a ReducerVersionError if release 0.1 may have applied it, and no mark can show how.
+   * do. Throws a ReducerVersionError if `mayBeFirst`, and no mark can show whether it had.
    */
   onSuspicion({ index }: CommandPosition, text: string, mayBeFirst: boolean): void {
     const { allowsDifferences, versions, warn } = this.options;
