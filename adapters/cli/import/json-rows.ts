@@ -1,4 +1,8 @@
-/** Reads the objects of JSON Lines or of a JSON array one by one, also if they are indented. */
+/**
+ * Reads the objects of JSON Lines or of a JSON array one by one, also if they are indented. A
+ * streaming parser would refuse a comma after the last object, and could not go on after an invalid
+ * one, as `--missing` does.
+ */
 import { requireRoom } from '../../app/admin/record-text.js';
 import type { Fields } from '../../app/data/rows.js';
 import { maxJsonBytes } from '../../key-value/json-text.js';
