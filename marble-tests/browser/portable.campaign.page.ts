@@ -5,7 +5,9 @@ import { describe } from 'vitest';
 const files = import.meta.glob([
   '../{lib,paper,determinism,codec,state-machine}/*.test.ts',
   // These tests need modules of Node.
-  '!../state-machine/{command-at-the-call,realms}.test.ts',
+  '!../**/*.slow.test.ts',
+  '!../lib/status.test.ts',
+  '!../state-machine/{buffers,command-at-the-call,realms}.test.ts',
   '../clock/{clock,hidden-tab,turn-scheduler}.test.ts',
   '../storage/{group-commit,memory-store}.test.ts',
   '../network/{channel,memory}-network.test.ts',

@@ -417,8 +417,9 @@ describe('an own load', () => {
     const { machine, apply, restore, snapshots } = withFee();
     apply(7);
     machine.takeSnapshot();
-    const bytes = Buffer.from(states.encode(snapshots[0]));
-    expect(bytes.toString('hex')).toBe('c100c191c40e960291a46c6f7473079207000000');
+    const bytes = states.encode(snapshots[0]);
+    const hex = Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
+    expect(hex).toBe('c100c191c40e960291a46c6f7473079207000000');
     restore(states.decode(bytes));
     expect(machine.state).toEqual({ fee: 1, lots: OrderedMap([[7, 0]]) });
   });
