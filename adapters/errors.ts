@@ -91,13 +91,19 @@ export class CommandTooLarge extends RequestError {
   }
 }
 
+const refusalHints: Partial<Record<Refusal, string>> = {
+  notLearner: '. Add each new voter to nonVoters first, and check the spelling of its id',
+  staleConfig:
+    '. Build the change on the latest configuration, and remove a learner in a change of its own',
+};
+
 /** The Raft operator has refused the request. `reason` says why. */
 export class Refused extends RequestError {
   override readonly name = 'Refused';
   readonly outcome = 'notApplied';
 
   constructor(readonly reason: Exclude<Refusal, 'notLeader' | 'overloaded'>) {
-    super(`refused: ${reason}`);
+    super(`refused: ${reason}${refusalHints[reason] ?? ''}`);
   }
 
   /** @internal */

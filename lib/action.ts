@@ -27,12 +27,34 @@ export interface ClockAction {
    * timeouts by itself, so a clock must keep its times.
    */
   readonly patience?: number;
+  /** Why the node can't take part in an election, after some timeouts without a leader. */
+  readonly waiting?: Waiting;
 }
 
-/** The term and the vote, which a node keeps on disk beside its log (Figure 2). */
+export interface Waiting {
+  /** The node that waits. */
+  readonly id: NodeId;
+  /**
+   * `founding`: a new cluster needs all its voters. `copy`: so does a node with a copied storage.
+   * `notAdded`: the node has no `initialVoters`. `joining`: it needs the log of a leader.
+   */
+  readonly reason: 'founding' | 'copy' | 'notAdded' | 'joining';
+  /** The voters that have not answered. Empty if the node waits for a leader. */
+  readonly nodes: readonly NodeId[];
+}
+
+/**
+ * The term and the vote, which a node keeps on disk beside its log (Figure 2). It replaces the
+ * saved one as a whole, and is part of `recovered` at the next start.
+ */
 export interface HardState {
   readonly currentTerm: Term;
+  /** `'(new)'` while a node that began without a log has not caught up. */
   readonly votedFor: NodeId | null;
+  /** A digest of how the cluster began. Without it, a restarted node accepts any cluster. */
+  readonly clusterId?: number;
+  /** Set until a node that started with `isCopy` has caught up. Then the copy is the original. */
+  readonly isCopy?: boolean;
 }
 
 /**
@@ -156,6 +178,10 @@ export type Refusal =
   | 'notReady'
   /** Another membership change is not committed yet (§6). Try again later. */
   | 'changeInProgress'
+  /** A new voter must have been a non-voter, so that it has the log. */
+  | 'notLearner'
+  /** The members have changed since the proposal was built. Build it again. */
+  | 'staleConfig'
   /** A non-voter that is to become a voter is too far behind (thesis §4.2.1). Try again later. */
   | 'notCaughtUp'
   /**
@@ -207,6 +233,10 @@ export type DropReason =
    * with committed entries, or comes from a second leader of one term.
    */
   | 'contradiction'
+  /** The sender is a voter whose storage is empty or a copy. It counts again after a demotion. */
+  | 'emptied'
+  /** The sender's cluster began with other voters, or from another seed. */
+  | 'otherCluster'
   /**
    * A vote request within the minimum election timeout after a message of the leader (thesis
    * §4.2.3).

@@ -11,6 +11,7 @@ import { noteWrite } from './patience.js';
 import type { LogIndex } from './position.js';
 import { quorumValue } from './quorum.js';
 import { heartbeat } from './reads.js';
+import { endStall } from './stall.js';
 import type { State, Write } from './state.js';
 
 /**
@@ -55,6 +56,7 @@ export function onPersisted<C, S>(state: State<C, S>, sequence: number, skipped?
   if (!(sequence > state.persistedSequence)) return;
   state.persistedSequence = sequence;
   noteWrite(state);
+  endStall(state);
   const { writes } = state;
   while (writes.length > 0) {
     const write = writes[0] as Write<S>;

@@ -4,6 +4,7 @@
  * node's own snapshot, the log keeps the newest entries that the snapshot covers, until a restart.
  */
 import { raiseTermToLimit, followLeader, isSecondLeader } from './election.js';
+import { joinIfBlank } from './own-data.js';
 import type { LogIndex, LogPosition, NodeId, Term } from './position.js';
 import { isSafePosition } from './position.js';
 import type { Snapshot } from './snapshot.js';
@@ -75,7 +76,9 @@ export function onSnapshotReceived<C, S>(
     state.drop(from, 'contradiction');
     return;
   }
+  joinIfBlank(state);
   followLeader(state, from, term);
+  if (state.own.copy !== null) state.own.copy.isAdmitted = true;
   state.acknowledgeDue = true;
   const { position } = snapshot;
   if (position.index <= state.commitIndex) {

@@ -36,10 +36,12 @@ export type {
   Report,
   Role,
   StorageAction,
+  Waiting,
 } from './action.js';
 export type {
   AppendEntriesCall,
   AppendEntriesReply,
+  ExclusionNotice,
   Message,
   PreVoteCall,
   PreVoteReply,

@@ -74,6 +74,8 @@ export type StateMachineInput<C = unknown, S = unknown> =
       readonly type: 'configProposed';
       readonly proposal: number;
       readonly config: ClusterConfig;
+      /** The configuration that `config` was built on. The leader refuses an older one. */
+      readonly basedOn?: ClusterConfig;
     }
   /**
    * Create a cluster with these voters on a pristine node. Answered by `accepted` or `rejected`.

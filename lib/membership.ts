@@ -10,6 +10,7 @@ import {
   validateConfig,
   isJointConsensus,
   isMember,
+  sameConfig,
   sameIds,
   toFinalConfig,
   uniqueNodes,
@@ -30,6 +31,7 @@ export function onClusterProposed<C, S>(
   const refusal = refusalOfCluster(state, config);
   if (refusal !== null) return refusal;
   appendConfig(state, { ...config, voters: [...config.voters].sort() });
+  state.nameCluster();
   becomeCandidate(state);
   return state.log.lastPosition;
 }
@@ -48,15 +50,20 @@ function refusalOfCluster<C, S>(state: State<C, S>, config: ClusterConfig): Refu
 export function onConfigProposed<C, S>(
   state: State<C, S>,
   config: ClusterConfig,
+  basedOn?: ClusterConfig,
 ): LogPosition | Refusal {
-  const refusal = refusalOfConfig(state, config);
+  const refusal = refusalOfConfig(state, config, basedOn);
   if (refusal !== null) return refusal;
   appendConfig(state, config);
   state.callsDue = true;
   return state.log.lastPosition;
 }
 
-function refusalOfConfig<C, S>(state: State<C, S>, config: ClusterConfig): Refusal | null {
+function refusalOfConfig<C, S>(
+  state: State<C, S>,
+  config: ClusterConfig,
+  basedOn: ClusterConfig | undefined,
+): Refusal | null {
   const { log } = state;
   const { latestConfig } = log;
   if (state.role !== 'leader') return 'notLeader';
@@ -67,15 +74,32 @@ function refusalOfConfig<C, S>(state: State<C, S>, config: ClusterConfig): Refus
   if (isJointConsensus(latestConfig) || log.latestConfigIndex > state.commitIndex) {
     return 'changeInProgress';
   }
+  if (basedOn !== undefined && !sameConfig(basedOn, latestConfig)) return 'staleConfig';
   if (validateConfig(config) !== null || !isValidChange(latestConfig, config))
     return 'invalidConfig';
+  const { isStored } = state.own;
+  if (isStored && basedOn === undefined && losesLearner(latestConfig, config)) return 'staleConfig';
+  if (isStored && config.newVoters.some((id) => !isMember(latestConfig, id))) return 'notLearner';
   const voters = isJointConsensus(config) ? config.newVoters : config.voters;
   if (voters.every((id) => state.peer(id)?.priority === neverPriority)) return 'noTarget';
   const promoted = latestConfig.nonVoters.filter((id) => config.newVoters.includes(id));
   // A node that has acknowledged nothing may not even be running, however short the log is.
   const least = Math.max(1, log.lastIndex - state.limits.promotionLag);
-  if (promoted.some((id) => (state.peer(id)?.match ?? 0) < least)) return 'notCaughtUp';
-  return null;
+  const isBehind = (id: NodeId): boolean => {
+    const { match = 0, awaited = null } = state.peer(id) ?? {};
+    // Before these entries, the learner may still be joining, and could not vote.
+    return match < least || (isStored && match < Math.max(awaited ?? 0, state.termStart));
+  };
+  return promoted.some(isBehind) ? 'notCaughtUp' : null;
+}
+
+/**
+ * True if a change drops a learner while it changes the voters or adds another learner. A change
+ * that was built before that learner was added looks like this.
+ */
+function losesLearner(from: ClusterConfig, to: ClusterConfig): boolean {
+  if (from.nonVoters.every((id) => isMember(to, id))) return false;
+  return isJointConsensus(to) || to.nonVoters.some((id) => !from.nonVoters.includes(id));
 }
 
 /** True if `to` is a demotion, or keeps the `voters` and has other new voters or non-voters. */

@@ -25,6 +25,7 @@ import type { ClockGap, Input } from './input.js';
 import { onClusterProposed, onConfigProposed, onRemovalNotice } from './membership.js';
 import type { Message, RareMessage } from './message.js';
 import { hasSafeNumbers } from './message.js';
+import { admits } from './own-data.js';
 import type { LogIndex, LogPosition, NodeGeneration, NodeId, Term } from './position.js';
 import { isSafePosition } from './position.js';
 import { heartbeat, onReadRequested } from './reads.js';
@@ -232,7 +233,7 @@ export class Node<C = unknown, S = unknown> {
   /**
    * Handles one input. Drops an invalid, stale or hostile message and reports the reason. Throws an
    * InvariantError when an invariant is broken, for example by `persisted` for a write that was
-   * never issued.
+   * never issued. Throws a ConfigError if the node has lost its data, or is of another cluster.
    */
   handle(input: Input<C, S>): void {
     const { state } = this;
@@ -262,7 +263,7 @@ export class Node<C = unknown, S = unknown> {
         state.answer(input.proposal, onProposed(state, input.commands));
         return;
       case 'configProposed':
-        state.answer(input.proposal, onConfigProposed(state, input.config));
+        state.answer(input.proposal, onConfigProposed(state, input.config, input.basedOn));
         return;
       case 'clusterProposed':
         state.answer(input.proposal, onClusterProposed(state, input.voters));
@@ -292,15 +293,15 @@ export class Node<C = unknown, S = unknown> {
     if (!hasMessageShape(message)) return this.state.drop(senderOf(message), 'invalid');
     switch (message.type) {
       case 'appendEntriesCall': {
-        const { from, term, round, commitIndex } = message;
+        const { term, round, commitIndex } = message;
         const isSafe = isSafeInteger(term) && isSafeInteger(round) && isSafeInteger(commitIndex);
-        if (this.accepts(from, term, isSafe)) onAppendEntriesCall(this.state, message);
+        if (this.accepts(message, term, isSafe)) onAppendEntriesCall(this.state, message);
         return;
       }
       case 'appendEntriesReply': {
-        const { from, term, round, lastPosition } = message;
+        const { term, round, lastPosition } = message;
         const isSafe = isSafeInteger(term) && isSafeInteger(round) && isSafePosition(lastPosition);
-        if (this.accepts(from, term, isSafe, true)) onAppendEntriesReply(this.state, message);
+        if (this.accepts(message, term, isSafe, true)) onAppendEntriesReply(this.state, message);
         return;
       }
       default:
@@ -313,10 +314,11 @@ export class Node<C = unknown, S = unknown> {
     // These messages never raise the term of this node.
     const keepsTerm =
       message.type === 'preVoteCall' ||
+      message.type === 'exclusionNotice' ||
       (message.type === 'requestVoteCall' && isDisruptive(state, message));
     const isReply = message.type === 'requestVoteReply' || message.type === 'preVoteReply';
     const term = keepsTerm ? 0 : message.term;
-    if (!this.accepts(message.from, term, hasSafeNumbers(message), isReply)) return;
+    if (!this.accepts(message, term, hasSafeNumbers(message), isReply)) return;
     state.repliesDue = true;
     switch (message.type) {
       case 'preVoteCall':
@@ -337,13 +339,18 @@ export class Node<C = unknown, S = unknown> {
       case 'timeoutNow':
         onTimeoutNow(state, message);
         return;
+      case 'exclusionNotice':
+        state.drop(message.from, 'obsolete');
+        return;
     }
   }
 
-  private accepts(from: NodeId, term: Term, isSafe: boolean, isReply = false): boolean {
+  private accepts(message: Message<C>, term: Term, isSafe: boolean, isReply = false): boolean {
     const { state } = this;
+    const { from } = message;
     if (from === state.id) state.drop(from, 'fromSelf');
     else if (!isSafe) state.drop(from, 'invalid');
+    else if (state.own.isStored && !admits(state, message)) return false;
     else if (term <= state.termLimit) return true;
     else if (isReply && state.peer(from) === undefined) state.drop(from, 'notMember');
     else raiseTermToLimit(state, from);

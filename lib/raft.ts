@@ -29,8 +29,9 @@ import { hasStackRoom } from './stack.js';
  * synchronously.
  *
  * Completes after its input completes and the last actions are emitted. Errors with an
- * InvariantError when an invariant of the node is broken. Throws a ConfigError at once when
- * `config` is invalid.
+ * InvariantError when an invariant of the node is broken, and with a ConfigError when the node is a
+ * voter that has lost its data, or belongs to another cluster than its peers. Throws a ConfigError
+ * at once when `config` is invalid.
  *
  * `create` makes the node. To record it, pass `create` of a `Recorder` (`rxraft/trace`).
  *

@@ -10,8 +10,10 @@ import { maxEntriesPerMessage } from './config.js';
 import { areWellFormed, lastIndex, lastTerm } from './entries.js';
 import { ensure } from './invariant.js';
 import type { AppendEntriesCall, AppendEntriesReply } from './message.js';
+import { isOfEmptiedVoter, joinIfBlank, noteProgress, refusesLeader } from './own-data.js';
 import { noteCall, noteSign } from './patience.js';
 import type { LogIndex, LogPosition } from './position.js';
+import { origin } from './position.js';
 import { quorumRound } from './reads.js';
 import type { State } from './state.js';
 
@@ -48,6 +50,7 @@ export function onAppendEntriesCall<C, S>(state: State<C, S>, call: AppendEntrie
   noteCall(state, call);
   if (isStale(state, call) || !isValidCall(state, call)) return;
   const { entries } = call;
+  joinIfBlank(state);
   const conflict = firstConflict(state, entries);
   if (conflict <= Math.min(state.commitIndex, lastIndex(entries))) {
     state.drop(call.from, 'contradiction');
@@ -55,9 +58,11 @@ export function onAppendEntriesCall<C, S>(state: State<C, S>, call: AppendEntrie
   }
   followLeader(state, call.from, call.term);
   state.leaderRound = Math.max(state.leaderRound, call.round);
-  if (conflict <= entries.prevPosition.index) {
+  const startsOver = refusesLeader(state, call);
+  if (startsOver || conflict <= entries.prevPosition.index) {
     const older = state.refusalDue !== null && state.refusalDue.round > call.round;
-    if (!older) state.refusalDue = { round: call.round, prevPosition: entries.prevPosition };
+    const prevPosition = startsOver ? origin : entries.prevPosition;
+    if (!older) state.refusalDue = { round: call.round, prevPosition };
     return;
   }
   if (conflict <= lastIndex(entries)) appendNewEntries(state, entries, conflict - 1);
@@ -67,6 +72,7 @@ export function onAppendEntriesCall<C, S>(state: State<C, S>, call: AppendEntrie
   state.matchedIndex = Math.max(state.matchedIndex, established);
   state.commitIndex = Math.max(state.commitIndex, Math.min(call.commitIndex, established));
   if (entries.length === 0 || state.durableIndex >= established) state.acknowledgeDue = true;
+  noteProgress(state, call);
 }
 
 /** Drops a call of an older term, and schedules a refusal with the newer term (Figure 2). */
@@ -129,18 +135,10 @@ function firstConflict<C, S>(state: State<C, S>, entries: LogEntries<C>): LogInd
 function appendNewEntries<C, S>(state: State<C, S>, entries: LogEntries<C>, keep: LogIndex): void {
   if (keep < state.log.lastIndex) {
     ensure(keep >= state.commitIndex, () => `committed entries after index ${keep} would be cut`);
-    state.log.cutAfter(keep);
-    lowerWrittenIndexes(state, keep);
+    state.cutAfter(keep);
   }
   state.log.appendEntries(entries, keep - entries.prevPosition.index);
   if (state.members !== state.log.latestConfig) state.refreshPeers();
-}
-
-/** A write that was issued before the truncation must not mark newer entries as durable. */
-function lowerWrittenIndexes<C, S>(state: State<C, S>, index: LogIndex): void {
-  state.issuedIndex = Math.min(state.issuedIndex, index);
-  state.durableIndex = Math.min(state.durableIndex, index);
-  for (const write of state.writes) write.lastIndex = Math.min(write.lastIndex, index);
 }
 
 /** AppendEntries replies on the leader. */
@@ -167,10 +165,18 @@ export function onAppendEntriesReply<C, S>(state: State<C, S>, reply: AppendEntr
     state.drop(reply.from, 'staleRound');
     return;
   }
+  if (isOfEmptiedVoter(state, reply)) {
+    peer.match = 0;
+    peer.awaited = null;
+    peer.probing = true;
+    state.drop(reply.from, 'emptied');
+    return;
+  }
   const isNew = reply.round > peer.refusalFloor;
   if (hasRestarted(peer, reply)) {
     // Trust only this reply: all earlier ones describe the log before the restart.
     peer.match = 0;
+    peer.awaited = null;
     peer.goBack(Math.min(peer.next, reply.lastPosition.index + 1), state.round);
     peer.answerFloor = state.round;
   }
@@ -216,6 +222,7 @@ function onAcknowledged<C, S>(
   isNew: boolean,
 ): void {
   peer.match = Math.max(peer.match, index);
+  peer.awaited ??= state.commitIndex;
   peer.next = Math.max(peer.next, peer.match + 1);
   if (isNew) peer.probing = false;
   if (peer.match >= state.log.base.index) peer.snapshotUnderway = peer.snapshotDue = false;

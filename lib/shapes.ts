@@ -20,6 +20,7 @@ export function hasInputShape(input: NetworkInput): boolean {
 
 export function hasMessageShape(message: Message): boolean {
   if (!isObject(message) || !isSender(message.from)) return false;
+  if (message.clusterId !== undefined && !isClusterId(message.clusterId)) return false;
   switch (message.type) {
     case 'appendEntriesCall':
       return hasEntriesShape(message.entries);
@@ -38,6 +39,10 @@ export function hasMessageShape(message: Message): boolean {
       return isFlag(message.voteGranted);
     case 'removalNotice':
       return isObject(message.position);
+    case 'exclusionNotice':
+      return (
+        isObject(message.lastPosition) && isList(message.voters) && message.voters.every(isSender)
+      );
     case 'preVoteReply':
     case 'timeoutNow':
       return true;
@@ -70,6 +75,10 @@ function isConfig(config: ClusterConfig): boolean {
     [config.voters, config.newVoters, config.nonVoters].every(isList) &&
     validateConfig(config) === null
   );
+}
+
+function isClusterId(value: unknown): boolean {
+  return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
 function isSender(value: unknown): boolean {

@@ -6,7 +6,10 @@ import type { ClusterConfig } from './cluster-config.js';
 import { isMember } from './cluster-config.js';
 import { isLeaderAlive } from './election.js';
 import type { Node, StatusLink } from './node.js';
+import { isJoining } from './own-data.js';
 import type { LogIndex, NodeId, Term } from './position.js';
+import { isDiskHung } from './stall.js';
+import type { State } from './state.js';
 
 /** What a node knows about itself and its cluster. */
 export interface RaftStatus {
@@ -21,6 +24,12 @@ export interface RaftStatus {
   readonly config: ClusterConfig;
   /** False before the node is added to a cluster, and once it has learned of its removal. */
   readonly isMember: boolean;
+  /**
+   * The node is a member with a leader, its disk works, and it is not still getting its first data.
+   * A voter that has rejoined is ready when it votes again. Use it for a load balancer, and before
+   * you restart the next node.
+   */
+  readonly isReady: boolean;
   /** 1, or 2, 4 or 8 while slow links or disks make the node wait that many times as long. */
   readonly patience: number;
   /** The other members. The list is empty unless this node leads. */
@@ -62,7 +71,7 @@ export interface PeerStatus {
  *
  * export const isReady$ = action$.pipe(
  *   selectStatus(),
- *   map(({ isMember, leaderId }) => isMember && leaderId !== null),
+ *   map(({ isReady }) => isReady),
  *   distinctUntilChanged(),
  * );
  * ```
@@ -113,7 +122,8 @@ function statusOf(node: Node): RaftStatus {
     commitIndex: state.commitIndex,
     lastIndex: log.lastIndex,
     config: log.latestConfig,
-    isMember: state.removedAt === null && isMember(log.latestConfig, state.id),
+    isMember: isStillMember(state),
+    isReady: isReady(state),
     patience: state.patience.factor,
     peers: (role === 'leader' ? state.peers : []).map(({ id, match, unanswered }) => ({
       id,
@@ -124,6 +134,19 @@ function statusOf(node: Node): RaftStatus {
   };
 }
 
+function isStillMember<C, S>({ removedAt, log, id }: State<C, S>): boolean {
+  return removedAt === null && isMember(log.latestConfig, id);
+}
+
+/** See `RaftStatus`. */
+export function isReady<C, S>(state: State<C, S>): boolean {
+  const { id, log, commitIndex, lostPosition } = state;
+  if (!isStillMember(state) || !isLeaderAlive(state) || isDiskHung(state)) return false;
+  if (isJoining(state) || commitIndex < lostPosition.index) return false;
+  // In a joint consensus, the cluster still needs a majority without a new voter.
+  return !state.own.rejoins || (state.isVoter && log.configAt(commitIndex).voters.includes(id));
+}
+
 function isSameStatus(a: RaftStatus, b: RaftStatus): boolean {
   return (
     a.commitIndex === b.commitIndex &&
@@ -132,6 +155,7 @@ function isSameStatus(a: RaftStatus, b: RaftStatus): boolean {
     a.term === b.term &&
     a.leaderId === b.leaderId &&
     a.isMember === b.isMember &&
+    a.isReady === b.isReady &&
     a.patience === b.patience &&
     // A snapshot or a restart brings an equal configuration as another object.
     (a.config === b.config || JSON.stringify(a.config) === JSON.stringify(b.config)) &&

@@ -14,6 +14,7 @@ import type { ClockInput } from '../../lib/input.js';
 import { inBackground, stopAfterDiagram } from './diagram-end.js';
 import { patienceAdvice, warnOfPatience } from './patience-warning.js';
 import { currentScheduler, isInDiagram, maxDelayMs, turnScheduler } from './turn-scheduler.js';
+import { warnOfWaiting } from './waiting-warning.js';
 
 export interface ClockOptions {
   /**
@@ -80,10 +81,14 @@ export const defaultHeartbeatMs = 75;
 export function clock(options: ClockOptions = {}): OperatorFunction<ClockAction, ClockInput> {
   const settings = settingsOf(options);
   const scheduler = options.scheduler ?? turnScheduler;
-  const warning = warnOfPatience(() => {
+  const warn = (text: string): void => {
     const isRealTime = scheduler === turnScheduler || scheduler === asyncScheduler;
-    if (isRealTime && !isInDiagram()) console.warn(`rxraft: a node ${patienceAdvice}`);
-  });
+    if (isRealTime && !isInDiagram()) console.warn(`rxraft: ${text}`);
+  };
+  const warning = pipe(
+    warnOfPatience(() => warn(`a node ${patienceAdvice}`)),
+    warnOfWaiting(warn),
+  );
   if (scheduler !== turnScheduler) return pipe(warning, timeouts(settings));
   return (action$) =>
     defer(() => {

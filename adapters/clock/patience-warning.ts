@@ -18,6 +18,7 @@ export function warnOfPatience(warn: () => void): MonoTypeOperatorFunction<Clock
       // A handler of warnings must not end the node.
     }
     hasWarned = true;
-    return { type: action.type, role: action.role };
+    const { type, role, waiting } = action;
+    return { type, role, ...(waiting && { waiting }) };
   });
 }

@@ -1,5 +1,6 @@
 /**
- * Raft messages as bytes: a short header of scalars, and after it the entries of an append.
+ * Raft messages as bytes: a short header of scalars, and after it the entries of an append, or the
+ * voters of an exclusion notice.
  *
  *     | header length: 2 bytes | header: MessagePack | entries |
  *
@@ -28,10 +29,14 @@ const kindOf = {
   preVoteCall: 6,
   preVoteReply: 7,
   timeoutNow: 8,
+  exclusionNotice: 9,
 } as const satisfies { [T in Message['type']]: number };
 
 /** Enough for a node id of 64 characters and the numbers of any kind of message. */
 const maxHeaderBytes = 512;
+
+/** Added to the kind if the header has a `clusterId`, which then follows the term. */
+const withClusterId = 64;
 
 const noEntries = new Uint8Array(0);
 
@@ -60,7 +65,11 @@ export function messageCodec<C>(
     encode(message) {
       const header = pack(headerOf(message));
       const entries =
-        message.type === 'appendEntriesCall' ? packToSend(message.entries, commands) : noEntries;
+        message.type === 'appendEntriesCall'
+          ? packToSend(message.entries, commands)
+          : message.type === 'exclusionNotice'
+            ? pack(message.voters)
+            : noEntries;
       const bytes = allocate(2 + header.length + entries.length);
       bytes[0] = header.length >>> 8;
       bytes[1] = header.length & 0xff;
@@ -79,7 +88,13 @@ export function decodeMessage<C>(bytes: Uint8Array, commands: Codec<C>, keep: Ke
   if (end === 2 || end > 2 + maxHeaderBytes || bytes.length < end) {
     throw new DecodeError('a message without a valid header');
   }
-  return messageOf(unpackList(bytes.subarray(2, end)), bytes.subarray(end), commands, keep);
+  const fields = unpackList(bytes.subarray(2, end));
+  const [kind, from, term, clusterId, ...own] = fields;
+  const rest = bytes.subarray(end);
+  if (typeof kind !== 'number' || kind < withClusterId)
+    return messageOf(fields, rest, commands, keep);
+  const message = messageOf([kind - withClusterId, from, term, ...own], rest, commands, keep);
+  return Object.assign(message, { clusterId: naturalOf(clusterId) });
 }
 
 function packToSend<C>(entries: LogEntries<C>, commands: Codec<C>): Uint8Array {
@@ -98,8 +113,10 @@ function unpackReceived<C>(bytes: Uint8Array, commands: Codec<C>, keep: Keep): L
 }
 
 function headerOf(message: Message): readonly (string | number | boolean)[] {
-  const { from, term } = message;
-  const common = [kindOf[message.type], from, term] as const;
+  const { from, term, clusterId } = message;
+  const kind = kindOf[message.type];
+  const common =
+    clusterId === undefined ? [kind, from, term] : [kind + withClusterId, from, term, clusterId];
   switch (message.type) {
     case 'preVoteCall': {
       const { round, lastPosition } = message;
@@ -122,6 +139,10 @@ function headerOf(message: Message): readonly (string | number | boolean)[] {
     }
     case 'removalNotice':
       return [...common, message.position.term, message.position.index];
+    case 'exclusionNotice': {
+      const { reason, lastPosition } = message;
+      return [...common, reason === 'emptied', lastPosition.term, lastPosition.index];
+    }
     case 'timeoutNow':
       return common;
   }
@@ -136,7 +157,7 @@ function messageOf<C>(
   const [kind, sender, senderTerm, ...own] = fields;
   const from = nodeIdOf(sender);
   const term = naturalOf(senderTerm);
-  if (kind !== kindOf.appendEntriesCall && rest.length > 0) {
+  if (kind !== kindOf.appendEntriesCall && kind !== kindOf.exclusionNotice && rest.length > 0) {
     throw new DecodeError(`${rest.length} bytes after the message`);
   }
   switch (kind) {
@@ -180,6 +201,13 @@ function messageOf<C>(
     case kindOf.removalNotice: {
       const [indexTerm, index] = fieldsOf(own, 2);
       return { type: 'removalNotice', from, term, position: positionOf(indexTerm, index) };
+    }
+    case kindOf.exclusionNotice: {
+      const [isEmptied, indexTerm, index] = fieldsOf(own, 3);
+      const reason = booleanOf(isEmptied) ? 'emptied' : 'otherCluster';
+      const voters = unpackList(rest).map(nodeIdOf);
+      const lastPosition = positionOf(indexTerm, index);
+      return { type: 'exclusionNotice', from, term, reason, voters, lastPosition };
     }
     case kindOf.timeoutNow:
       fieldsOf(own, 0);

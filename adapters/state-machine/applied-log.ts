@@ -129,9 +129,11 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
     const { proposals } = this.requests;
     switch (action.type) {
       case 'apply':
+        for (const { config } of action.entries.configs) this.requests.onConfig(config);
         this.whenLoaded(this.settings.loadEntries(action.entries), (each) => this.onApply(each));
         break;
       case 'restore':
+        this.requests.onConfig(action.snapshot.config);
         this.onRestore(action.snapshot);
         break;
       case 'accepted':

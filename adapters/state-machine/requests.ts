@@ -17,6 +17,11 @@ import { Proposals, AdmissionLimit } from './pending.js';
 export class Requests<State, Command, Result, Batch, Data> {
   readonly proposals = new Proposals<Result>();
   private readonly reads = new Map<number, readonly PendingRequest<State>[]>();
+  /**
+   * A spread and `toJointConsensus` keep the array `voters`. So it shows which configuration a
+   * change was built on.
+   */
+  private readonly configs = new WeakMap<ClusterConfig['voters'], ClusterConfig>();
   private readonly admission: AdmissionLimit;
   private send: ((input: StateMachineInput<Batch, Data>) => void) | null = null;
   private stoppedReason = 'the node has not started';
@@ -78,7 +83,14 @@ export class Requests<State, Command, Result, Batch, Data> {
   }
 
   changeConfig(config: ClusterConfig, receiver: Receiver<LogPosition>): void {
-    this.proposeConfig(receiver, (proposal) => ({ type: 'configProposed', proposal, config }));
+    const basedOn = this.configs.get(config.voters);
+    const change = { config, ...(basedOn && { basedOn }) };
+    this.proposeConfig(receiver, (proposal) => ({ type: 'configProposed', proposal, ...change }));
+  }
+
+  /** A configuration was applied or restored. */
+  onConfig(config: ClusterConfig): void {
+    this.configs.set(config.voters, config);
   }
 
   createCluster(voters: readonly NodeId[], receiver: Receiver<LogPosition>): void {

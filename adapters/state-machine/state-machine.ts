@@ -109,6 +109,7 @@ export interface StateMachine<State, Command, Result, Batch = readonly Command[]
   >;
   /**
    * Resolves with the position of the configuration when it is committed; see `toJointConsensus`.
+   * Build each try on the latest configuration: a change that was built on an older one is refused.
    */
   readonly changeConfig: (config: ClusterConfig) => Promise<LogPosition>;
   /**

@@ -12,15 +12,17 @@ export function applyPersist<C, S>(
   saved: Partial<Recovered<C, S>>,
   actions: StorageAction<C, S> | Iterable<StorageAction<C, S>>,
 ): Recovered<C, S> {
-  let { currentTerm = 0, votedFor = null, snapshot = null } = saved;
+  let { currentTerm = 0, votedFor = null, clusterId, snapshot = null } = saved;
   const log = new MutableLog<C>();
   if (snapshot) log.compactTo(snapshot.position);
   if (saved.entries) log.replaceAfter(saved.entries);
   for (const action of Symbol.iterator in actions ? actions : [actions]) {
     if (action.snapshot) log.compactTo(action.snapshot.position);
     if (action.entries) log.replaceAfter(action.entries);
-    if (action.hardState) ({ currentTerm, votedFor } = action.hardState);
+    if (action.hardState) ({ currentTerm, votedFor, clusterId } = action.hardState);
     snapshot = action.snapshot ?? snapshot;
   }
-  return { generation: 0, ...saved, currentTerm, votedFor, snapshot, entries: log.entries() };
+  const { clusterId: _replaced, ...kept } = saved;
+  const hardState = { currentTerm, votedFor, ...(clusterId !== undefined && { clusterId }) };
+  return { generation: 0, ...kept, ...hardState, snapshot, entries: log.entries() };
 }

@@ -64,6 +64,8 @@ export function summaryOf(
     }
     case 'removalNotice':
       return { kind: 'removal', term, round: 0, entries: 0, index: message.position.index };
+    case 'exclusionNotice':
+      return { kind: 'removal', term, round: 0, entries: 0, index: message.lastPosition.index };
     case 'snapshot':
     case 'timeoutNow':
       return { kind: message.type, term, round: 0, entries: 0, index: 0 };

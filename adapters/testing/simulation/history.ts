@@ -108,6 +108,8 @@ export function describeMessage(message: Message<Uint8Array>): string {
       const last = describePosition(message.lastPosition);
       return `${start}, round ${message.round}: ${result} ${last}`;
     }
+    case 'exclusionNotice':
+      return `${start}: ${message.reason}`;
     case 'removalNotice':
       return `${start}: removed by ${describePosition(message.position)}`;
     case 'timeoutNow':

@@ -177,5 +177,6 @@ const markOf = {
   appendEntriesCall: 'e',
   appendEntriesReply: 'a',
   removalNotice: 'n',
+  exclusionNotice: 'e',
   timeoutNow: 'N',
 } as const satisfies { [T in Message['type']]: string };

@@ -1,0 +1,146 @@
+/**
+ * Keeps the logs of different clusters apart. Raft compares entries by term and index, and every
+ * cluster begins with the same ones. So each message carries a digest of how the sender's cluster
+ * began, and a node handles no message with another digest.
+ *
+ * A node without an id accepts any, because its store may not have kept it. A cluster whose log
+ * began without an id never gets one, so its messages keep their encoding.
+ */
+import { sameIds } from './cluster-config.js';
+import { ConfigError, neverPriority } from './config.js';
+import { isLeaderAlive } from './election.js';
+import { hasBegun, isBlank, isJoining, isMissingEntries } from './own-data.js';
+import type { ExclusionNotice, Message } from './message.js';
+import type { NodeId } from './position.js';
+import { hasQuorum } from './quorum.js';
+import type { State } from './state.js';
+
+/** The digest of the voters and that of the seed each have 26 bits. */
+const digests = 2 ** 26;
+
+/** A seeded cluster begins this many terms after its source. */
+export const seededTerms = 2 ** 20;
+
+/** The most nodes that are noted, or get a notice in one turn. */
+const maxStrangers = 64;
+
+/** A node that misses its leader for a shorter time may only be in an election. */
+const leaderlessTimeouts = 3;
+
+/** `seed`: a text that identifies the data with which the cluster begins. */
+export function clusterIdOf(voters: readonly NodeId[], seed?: string): number {
+  const ofSeed = seed === undefined ? 0 : Math.max(digestOf(seed), 1);
+  return ofSeed * digests + digestOf(JSON.stringify([...voters].sort()));
+}
+
+/** FNV-1a. */
+function digestOf(text: string): number {
+  let hash = 0x811c9dc5;
+  for (let at = 0; at < text.length; at += 1)
+    hash = Math.imul(hash ^ text.charCodeAt(at), 16777619);
+  return hash >>> 6;
+}
+
+export function setClusterId<C, S>(state: State<C, S>, clusterId: number | undefined): void {
+  if (state.own.clusterId !== clusterId && !isBlank(state)) state.hardStateDue = true;
+  state.own.clusterId = clusterId;
+}
+
+/** True if the node must not handle the message. Throws a ConfigError if this node differs. */
+export function isOfOtherCluster<C, S>(state: State<C, S>, message: Message<C>): boolean {
+  const { own } = state;
+  const { from, clusterId } = message;
+  if (message.type === 'appendEntriesCall' && isSecondLeaderOfSoleVoter(state, message.term)) {
+    throw otherCluster(state, `${from} leads another cluster`);
+  }
+  if (clusterId === own.clusterId || !differs(state, clusterId)) {
+    if (own.strangers.length > 0) own.strangers = own.strangers.filter((id) => id !== from);
+    // A founder that sends no id may be unable to decode one.
+    const hasOlderPeer =
+      clusterId === undefined && !hasBegun(state) && state.peer(from) !== undefined;
+    if (hasOlderPeer || state.log.lastIndex === 0) setClusterId(state, clusterId);
+    return false;
+  }
+  state.drop(from, 'otherCluster');
+  if (message.type === 'appendEntriesCall') {
+    const isLeaderless = !isLeaderAlive(state) && state.timeoutsWithoutLeader >= leaderlessTimeouts;
+    if (isLeaderless || !hasBegun(state) || isSoleVoter(state)) {
+      throw otherCluster(state, `${from} leads another cluster`);
+    }
+  } else if (message.type === 'preVoteCall') {
+    noteStranger(state, message);
+    sendExclusion(state, from, 'otherCluster');
+  } else if (message.type === 'exclusionNotice') {
+    noteStranger(state, message);
+    endIfOutvoted(state, message);
+  }
+  return true;
+}
+
+function differs<C, S>(state: State<C, S>, other: number | undefined): boolean {
+  const { clusterId } = state.own;
+  if (other === undefined || state.log.lastIndex === 0) return false;
+  // A node of a seeded cluster has a high term, even if its store has not kept the id.
+  if (clusterId === undefined) {
+    return other >= digests && hasBegun(state) && state.currentTerm < seededTerms;
+  }
+  // An empty voter of a seeded cluster has lost its data, or was left out.
+  return isBlank(state) ? other % digests !== clusterId : other !== clusterId;
+}
+
+/** True if this node commits alone, so that the cluster needs no other leader. */
+export function isSoleVoter<C, S>(state: State<C, S>): boolean {
+  const { voters, newVoters } = state.log.latestConfig;
+  if (voters.length !== 1 || newVoters.length > 0 || !sameIds(voters, [state.id])) return false;
+  return state.priority !== neverPriority && !isJoining(state) && !isMissingEntries(state);
+}
+
+/**
+ * No other node can win a term without the vote of a sole voter. This also finds a cluster that
+ * began with the same voter, or has no id.
+ */
+function isSecondLeaderOfSoleVoter<C, S>(state: State<C, S>, term: number): boolean {
+  const isSecond = term === state.currentTerm ? state.role === 'leader' : term > state.currentTerm;
+  return isSecond && hasBegun(state) && isSoleVoter(state);
+}
+
+export function sendExclusion<C, S>(
+  state: State<C, S>,
+  to: NodeId,
+  reason: ExclusionNotice['reason'],
+): void {
+  if (state.exclusionsDue.size < maxStrangers) state.exclusionsDue.set(to, reason);
+  state.repliesDue = true;
+}
+
+/** A node without data is no reason for one with data to end. */
+function noteStranger<C, S>(
+  state: State<C, S>,
+  { from, lastPosition }: Pick<ExclusionNotice, 'from' | 'lastPosition'>,
+): void {
+  const { strangers } = state.own;
+  const counts = lastPosition.term > 0 || !hasBegun(state);
+  if (counts && strangers.length < maxStrangers && !strangers.includes(from)) strangers.push(from);
+}
+
+/**
+ * Ends the node if the other cluster leaves it no quorum. A founder needs all its voters, so it
+ * also ends if one of them has data, or if a majority of the nodes disagrees with it.
+ */
+function endIfOutvoted<C, S>(state: State<C, S>, notice: ExclusionNotice): void {
+  const { strangers } = state.own;
+  const config = state.log.latestConfig;
+  const isOutnumbered = notice.lastPosition.term > 0 || strangers.length > config.voters.length / 2;
+  const mayGoOn = hasQuorum(config, (id) => !strangers.includes(id));
+  if (mayGoOn && (hasBegun(state) || !isOutnumbered)) return;
+  const other = `${notice.from} belongs to another one, with the voters ${notice.voters.join(', ')}`;
+  throw otherCluster(state, other);
+}
+
+export function otherCluster<C, S>(state: State<C, S>, other: string): ConfigError {
+  const text =
+    `${state.id} belongs to a cluster with the voters ${state.log.latestConfig.voters.join(', ')}` +
+    `, but ${other}. Give all founders the same initialVoters, or the same seed. To add a node, ` +
+    'start it on an empty storage without initialVoters, and make it a learner';
+  return new ConfigError('initialVoters', text);
+}

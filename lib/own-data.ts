@@ -1,0 +1,243 @@
+/**
+ * A node counts in a quorum only with the data that it has acknowledged. These rules apply to a
+ * node with a storage, that is with `recovered`.
+ *
+ * 1. **Each voter has saved something.** The first leader needs the votes of all voters, and a
+ *    later voter has been a learner. So an empty voter in a cluster that has begun has lost data.
+ * 2. **A node that begins without a log joins first.** It neither votes nor campaigns until it has
+ *    all that was committed when the leader began to send it entries. Until then its log may lack
+ *    what an earlier node with its id has acknowledged, and may end in an old configuration.
+ * 3. **A leader sends no entries to a joining voter**, and does not count its answers. The other
+ *    voters must first commit its demotion, which a deposed leader can't achieve.
+ * 4. **A copied storage joins too**, because it may be older than the original. If no leader calls,
+ *    it waits for the pre-vote request of each other voter. It then votes only in later terms, and
+ *    only for a log that is as up-to-date as all of theirs.
+ */
+import type { Waiting } from './action.js';
+import { isVoter, uniqueNodes } from './cluster-config.js';
+import {
+  isOfOtherCluster,
+  isSoleVoter,
+  otherCluster,
+  sendExclusion,
+  setClusterId,
+} from './cluster-id.js';
+import { ConfigError, neverPriority } from './config.js';
+import { becomeFollower } from './election.js';
+import type { AppendEntriesCall, AppendEntriesReply, Message, PreVoteCall } from './message.js';
+import type { LogIndex, LogPosition, NodeId, Term } from './position.js';
+import { comparePositions, origin } from './position.js';
+import type { State } from './state.js';
+
+/** Plain data, because a `Recorder` writes it as JSON. */
+export interface OwnData {
+  /** The node has a storage, so the rules apply. */
+  readonly isStored: boolean;
+  /** See `RaftConfig`. */
+  readonly rejoins: boolean;
+  clusterId: number | undefined;
+  /** The nodes that have shown another `clusterId`. */
+  strangers: NodeId[];
+  /** Null unless the storage is a copy. */
+  copy: Copy | null;
+  /** The commit index in the first call of this term whose entries the node could take. */
+  awaited: { readonly term: Term; readonly index: LogIndex } | null;
+}
+
+interface Copy {
+  /** The voters that have not asked for a pre-vote yet. */
+  missing: NodeId[];
+  /** The highest term and the most up-to-date log among those that have. */
+  term: Term;
+  best: LogPosition;
+  /** A leader has begun to send its log from the start. */
+  isAdmitted: boolean;
+}
+
+/**
+ * A joining node saves this as its vote in each term. So every storage keeps the mark together with
+ * the log, and the node has no vote to give.
+ */
+export const joiningVote = '(new)';
+
+/** A node reports what it waits for after this many election timeouts. */
+const waitingTimeouts = 3;
+
+/** Rule 4. Call it when the log is recovered. */
+export function copyOf<C, S>(state: State<C, S>): Copy {
+  return { missing: otherVoters(state), term: 0, best: origin, isAdmitted: false };
+}
+
+function otherVoters<C, S>({ id, log }: State<C, S>): NodeId[] {
+  return uniqueNodes({ ...log.latestConfig, nonVoters: [] }).filter((each) => each !== id);
+}
+
+/** True if the log has an entry of a leader. */
+export function hasBegun<C, S>(state: State<C, S>): boolean {
+  return state.log.lastTerm > 0;
+}
+
+/** True if the node has a storage that has seen neither a candidate nor a leader. */
+export function isBlank<C, S>(state: State<C, S>): boolean {
+  return state.currentTerm === 0 && state.votedFor === null && state.own.isStored;
+}
+
+/** Rules 2 and 4. */
+export function isJoining<C, S>({ votedFor, own: { copy } }: State<C, S>): boolean {
+  return votedFor === joiningVote || (copy !== null && copy.missing.length > 0);
+}
+
+/** True if the log ends before `lostPosition`, or before the best log that a copy has seen. */
+export function isMissingEntries<C, S>(state: State<C, S>): boolean {
+  return !mayVoteForLog(state, state.log.lastPosition);
+}
+
+/** True if an election of this node needs all voters: it is the first one, or this is a copy. */
+export function needsAllVotes<C, S>(state: State<C, S>): boolean {
+  return state.own.isStored && (!hasBegun(state) || state.own.copy !== null);
+}
+
+/** True if the node may vote for a candidate whose log ends at this position (§5.4.1). */
+export function mayVoteFor<C, S>(state: State<C, S>, last: LogPosition): boolean {
+  if (!state.own.isStored) return state.isUpToDate(last);
+  return !isJoining(state) && !isSoleVoter(state) && mayVoteForLog(state, last);
+}
+
+function mayVoteForLog<C, S>(state: State<C, S>, last: LogPosition): boolean {
+  return state.isUpToDate(last) && comparePositions(last, state.own.copy?.best ?? origin) >= 0;
+}
+
+/**
+ * Applies the rules to a message, and returns whether the node handles it further. Throws a
+ * ConfigError if the node has lost its data, or belongs to another cluster.
+ */
+export function admits<C, S>(state: State<C, S>, message: Message<C>): boolean {
+  if (isOfOtherCluster(state, message)) return false;
+  if (message.type === 'exclusionNotice' && message.reason === 'emptied') {
+    if (awaitsAdmission(state)) endUnlessRejoining(state, message.from);
+  } else if (isBlank(state)) {
+    return admitsWhileBlank(state, message);
+  } else if (message.type === 'preVoteCall') {
+    noteVoter(state, message);
+  }
+  return true;
+}
+
+/** Rule 1. Only a first election gives such a node a term without making it join. */
+function admitsWhileBlank<C, S>(state: State<C, S>, message: Message<C>): boolean {
+  const { type, from } = message;
+  if (type === 'appendEntriesCall' || type === 'preVoteReply') return true;
+  if (type === 'removalNotice' && state.peer(from) !== undefined) {
+    throw otherCluster(state, `${from} leads a cluster without it`);
+  }
+  const hasLog = type === 'preVoteCall' || type === 'requestVoteCall' || type === 'exclusionNotice';
+  if (hasLog && message.lastPosition.term === 0) return true;
+  if (hasLog && state.peer(from) !== undefined) {
+    endUnlessRejoining(state, from);
+    joinIfBlank(state);
+  }
+  state.drop(from, 'obsolete');
+  return false;
+}
+
+function endUnlessRejoining<C, S>({ id, own }: State<C, S>, from: NodeId): void {
+  if (own.rejoins) return;
+  const fault = own.copy === null ? 'is empty' : 'is a copy, which may be out of date';
+  const text =
+    `${id} is a voter in the cluster of ${from}, but its storage ${fault}. If ${id} runs twice, ` +
+    'leave this one stopped. Otherwise start it with its own storage, or let the leader call ' +
+    `changeConfig(toDemoted(config, '${id}')), start ${id} again, and make it a voter with ` +
+    'toJointConsensus';
+  throw new ConfigError('recovered', text);
+}
+
+/** Rule 2. Call it before the node takes a term from a leader. */
+export function joinIfBlank<C, S>(state: State<C, S>): void {
+  if (!isBlank(state)) return;
+  state.votedFor = joiningVote;
+  state.hardStateDue = true;
+  state.preVoting = state.campaignDue = false;
+  state.own.clusterId = undefined;
+  state.own.copy = null;
+  if (state.log.lastIndex === 0) return;
+  // The first entry of the cluster may list other voters than `initialVoters`.
+  state.cutAfter(0);
+  state.cutDue = true;
+  state.refreshPeers();
+}
+
+/** Rule 3. True if the node takes only entries from the start of the log, or a snapshot. */
+function awaitsAdmission<C, S>(state: State<C, S>): boolean {
+  return isJoining(state) && (state.log.lastIndex === 0 || state.own.copy?.isAdmitted === false);
+}
+
+/** Called for each call of the leader. True if the node must refuse it, with the origin as hint. */
+export function refusesLeader<C, S>(state: State<C, S>, call: AppendEntriesCall<C>): boolean {
+  const { own } = state;
+  if (call.clusterId !== undefined && own.isStored) setClusterId(state, call.clusterId);
+  if (own.copy === null) return false;
+  own.copy.isAdmitted ||= call.entries.prevPosition.index === 0;
+  return awaitsAdmission(state);
+}
+
+/**
+ * Ends the joining when the log has an entry of the leader's term, and so all earlier committed
+ * ones (§5.4), and reaches the awaited index.
+ */
+export function noteProgress<C, S>(state: State<C, S>, call: AppendEntriesCall<C>): void {
+  const { own, currentTerm: term, matchedIndex } = state;
+  if (own.copy === null && state.votedFor !== joiningVote) return;
+  if (own.awaited?.term !== term) own.awaited = { term, index: call.commitIndex };
+  if (matchedIndex < own.awaited.index || state.log.termAt(matchedIndex) !== term) return;
+  // An earlier node with this id may have voted in this term.
+  if (state.votedFor === null || state.votedFor === joiningVote) state.votedFor = call.from;
+  own.copy = own.awaited = null;
+  state.hardStateDue = true;
+}
+
+/** Rule 4. A voter that asks for pre-votes does not lead, and shows its term and its log. */
+function noteVoter<C, S>(state: State<C, S>, { from, term, lastPosition }: PreVoteCall): void {
+  const { copy } = state.own;
+  if (copy === null || !copy.missing.includes(from) || term > state.termLimit) return;
+  copy.missing = copy.missing.filter((id) => id !== from);
+  copy.term = Math.max(copy.term, term);
+  if (comparePositions(lastPosition, copy.best) > 0) copy.best = lastPosition;
+  if (copy.missing.length > 0) return;
+  if (copy.term > state.currentTerm) becomeFollower(state, copy.term, null);
+  // The original may have voted in this term.
+  state.votedFor ??= state.id;
+  state.hardStateDue = true;
+}
+
+/** A joining node can't lead, which also tells its leader that it joins. */
+export function reportedPriority<C, S>(state: State<C, S>): number {
+  if (isJoining(state)) return neverPriority;
+  // A voter of `clusterProposed` has no log before the first call.
+  const hasOnlyVoted = state.own.isStored && state.log.lastIndex === 0;
+  return hasOnlyVoted ? Math.max(state.priority, 0) : state.priority;
+}
+
+/** Rule 3 on the leader. True if the reply is from a voter that has lost its data. */
+export function isOfEmptiedVoter<C, S>(state: State<C, S>, reply: AppendEntriesReply): boolean {
+  const { from, refused, lastPosition, priority } = reply;
+  if (!refused || lastPosition.index > 0 || priority !== neverPriority) return false;
+  const { own, log, commitIndex } = state;
+  const votes = isVoter(log.latestConfig, from);
+  if (!own.isStored || !(votes || isVoter(log.configAt(commitIndex), from))) return false;
+  if (votes && !own.rejoins) sendExclusion(state, from, 'emptied');
+  return true;
+}
+
+/** What keeps a node without a leader from an election, if it is one of these rules. */
+export function waitingOf<C, S>(state: State<C, S>): Waiting | null {
+  const { id, own, preVotes, votes } = state;
+  if (!own.isStored || state.timeoutsWithoutLeader < waitingTimeouts) return null;
+  if (state.role === 'leader' || state.leaderAlive || state.removedAt !== null) return null;
+  if (state.votedFor === joiningVote) return { id, reason: 'joining', nodes: [] };
+  if (state.log.lastIndex === 0) return { id, reason: 'notAdded', nodes: [] };
+  if (!needsAllVotes(state)) return null;
+  const granted = state.role === 'candidate' ? votes : preVotes;
+  const silent = otherVoters(state).filter((each) => !granted.has(each));
+  const nodes = own.copy !== null && own.copy.missing.length > 0 ? [...own.copy.missing] : silent;
+  return nodes.length === 0 ? null : { id, reason: own.copy ? 'copy' : 'founding', nodes };
+}
