@@ -3,7 +3,7 @@
  * take minutes to open the store. Their requests wait here, and `start` then builds the node once.
  */
 import type { SchedulerLike } from 'rxjs';
-import { pipe, ReplaySubject } from 'rxjs';
+import { noop, pipe, ReplaySubject } from 'rxjs';
 import { validateNodeId } from '../../lib/cluster-config.js';
 import { ConfigError, priorityOf } from '../../lib/config.js';
 import { ensure } from '../../lib/invariant.js';
@@ -12,6 +12,7 @@ import { nodeClock, nodeTime } from '../clock/node-time.js';
 import { patienceAdvice, patienceText, warnOfPatience } from '../clock/patience-warning.js';
 import { captureContext } from '../clock/start-context.js';
 import { promiseOf } from '../clock/virtual-time.js';
+import { warnOfWaiting } from '../clock/waiting-warning.js';
 import { maxDelayMs } from '../network/network.js';
 import type { Failure } from '../rpc/protocol.js';
 import type { Addresses } from './duties/address-book.js';
@@ -120,6 +121,8 @@ export class ReplicaNode {
         warnOfPatience(() =>
           machine.warn(`${id} ${options.steering ? patienceText : patienceAdvice}`),
         ),
+        // A room and the start rules of a node with a port say for whom they wait.
+        warnOfWaiting(options.steering || options.identity ? noop : (text) => machine.warn(text)),
         nodeClock({ ...timing, scheduler, timeoutMs }, () => stop$.next('halt'), options.clock),
       ),
       commitAwaited$: requests.commitAwaited$,

@@ -46,8 +46,14 @@ export function coreOf<S>(
   const heartbeats = timingOf(options).scaled(usual);
   const limits =
     options.steering?.limits ?? (heartbeats > usual && { maxHeartbeatsWithoutQuorum: heartbeats });
+  const hasPort = options.identity !== undefined;
+  const isRoom = options.steering !== undefined;
   const config = {
     ...recovered,
+    // The start rules of a node with a port have dealt with a copied folder.
+    ...(hasPort && { isCopy: false }),
+    ...(!isRoom && { rejoins: true }),
+    ...((hasPort || isRoom) && { hasOwnHistory: true }),
     id,
     ...voters,
     ...(limits && { limits }),
