@@ -6,7 +6,7 @@
  * A node without an id accepts any, because its store may not have kept it. A cluster whose log
  * began without an id never gets one, so its messages keep their encoding.
  */
-import { sameIds } from './cluster-config.js';
+import { isVoter } from './cluster-config.js';
 import { ConfigError, neverPriority } from './config.js';
 import { isLeaderAlive } from './election.js';
 import { hasBegun, isBlank, isJoining, isMissingEntries } from './own-data.js';
@@ -50,10 +50,10 @@ export function setClusterId<C, S>(state: State<C, S>, clusterId: number | undef
 export function isOfOtherCluster<C, S>(state: State<C, S>, message: Message<C>): boolean {
   const { own } = state;
   const { from, clusterId } = message;
-  if (message.type === 'appendEntriesCall' && isSecondLeaderOfSoleVoter(state, message.term)) {
+  if (message.type === 'appendEntriesCall' && isSecondLeaderOfSoleVoter(state, message)) {
     throw otherCluster(state, `${from} leads another cluster`);
   }
-  if (clusterId === own.clusterId || !differs(state, clusterId)) {
+  if (!differs(state, message)) {
     if (own.strangers.length > 0) own.strangers = own.strangers.filter((id) => id !== from);
     // A founder that sends no id may be unable to decode one.
     const hasOlderPeer =
@@ -77,9 +77,12 @@ export function isOfOtherCluster<C, S>(state: State<C, S>, message: Message<C>):
   return true;
 }
 
-function differs<C, S>(state: State<C, S>, other: number | undefined): boolean {
+function differs<C, S>(state: State<C, S>, message: Message<C>): boolean {
   const { clusterId } = state.own;
-  if (other === undefined || state.log.lastIndex === 0) return false;
+  const other = message.clusterId;
+  if (other === clusterId || state.log.lastIndex === 0) return false;
+  if (other === undefined)
+    return message.type === 'exclusionNotice' && message.reason !== 'emptied';
   // A node of a seeded cluster has a high term, even if its store has not kept the id.
   if (clusterId === undefined) {
     return other >= digests && hasBegun(state) && state.currentTerm < seededTerms;
@@ -91,7 +94,7 @@ function differs<C, S>(state: State<C, S>, other: number | undefined): boolean {
 /** True if this node commits alone, so that the cluster needs no other leader. */
 export function isSoleVoter<C, S>(state: State<C, S>): boolean {
   const { voters, newVoters } = state.log.latestConfig;
-  if (voters.length !== 1 || newVoters.length > 0 || !sameIds(voters, [state.id])) return false;
+  if (voters.length > 1 || newVoters.length > 0 || voters[0] !== state.id) return false;
   return state.priority !== neverPriority && !isJoining(state) && !isMissingEntries(state);
 }
 
@@ -99,9 +102,14 @@ export function isSoleVoter<C, S>(state: State<C, S>): boolean {
  * No other node can win a term without the vote of a sole voter. This also finds a cluster that
  * began with the same voter, or has no id.
  */
-function isSecondLeaderOfSoleVoter<C, S>(state: State<C, S>, term: number): boolean {
-  const isSecond = term === state.currentTerm ? state.role === 'leader' : term > state.currentTerm;
-  return isSecond && hasBegun(state) && isSoleVoter(state);
+function isSecondLeaderOfSoleVoter<C, S>(state: State<C, S>, { from, term }: Message<C>): boolean {
+  const { id, currentTerm, votedFor, leaderId, log } = state;
+  if (from === leaderId || term < currentTerm || !isSoleVoter(state) || !hasBegun(state))
+    return false;
+  // The leader that has made this node the sole voter may still call in its own term.
+  return (
+    term > currentTerm || leaderId === id || (votedFor === id && !isVoter(log.previousConfig, from))
+  );
 }
 
 export function sendExclusion<C, S>(

@@ -1,5 +1,6 @@
 /** A model of a disk. A crash keeps acknowledged writes, and any number of the oldest others. */
 import type {
+  HardState,
   LogEntry,
   LogPosition,
   Message,
@@ -13,6 +14,7 @@ export class Disk<C, S> {
   generation = 0;
   currentTerm = 0;
   votedFor: string | null = null;
+  marks: Pick<HardState, 'clusterId' | 'isCopy'> = {};
   snapshot: Snapshot<S> | null = null;
   /** The entries after the snapshot. */
   private log: { readonly position: LogPosition; readonly entry: LogEntry<C> }[] = [];
@@ -48,8 +50,8 @@ export class Disk<C, S> {
     const write = this.writes.shift();
     if (write === undefined) throw new Error('no write is pending');
     if (write.hardState !== null) {
-      this.currentTerm = write.hardState.currentTerm;
-      this.votedFor = write.hardState.votedFor;
+      const { currentTerm, votedFor, ...marks } = write.hardState;
+      Object.assign(this, { currentTerm, votedFor, marks });
     }
     if (write.snapshot !== null) this.beginWith(write.snapshot);
     if (write.entries !== null) this.replace(write.entries);
@@ -88,6 +90,6 @@ export class Disk<C, S> {
       this.base,
       this.log.map((each) => each.entry),
     );
-    return { generation, currentTerm, votedFor, snapshot, entries };
+    return { generation, currentTerm, votedFor, ...this.marks, snapshot, entries };
   }
 }

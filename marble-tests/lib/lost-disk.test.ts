@@ -72,7 +72,7 @@ it('a candidate from before two disks were lost can not win with their votes (G1
  */
 function walk(seed: number, voters: number): { readonly lost: number; readonly applied: number } {
   const random = Random.of(seed, voters);
-  const cluster = new ManualCluster({ voters });
+  const cluster = new ManualCluster({ voters }, { generation: 1 });
   const { ids } = cluster;
   /** The nodes that are down, with the entry that a leader has logged for them. */
   const lost = new Map<string, { readonly term: number; readonly index: number } | null>();

@@ -81,7 +81,13 @@ export class ManualCluster {
     const all = { ...config, ...common, id };
     const { currentTerm = 0, votedFor = null, entries = null, snapshot = null } = all;
     const disk = new Disk<string, string>();
-    const hardState = { currentTerm, votedFor };
+    const { clusterId, isCopy } = all;
+    const hardState = {
+      currentTerm,
+      votedFor,
+      ...(clusterId && { clusterId }),
+      ...(isCopy && { isCopy }),
+    };
     disk.writes.push({ type: 'persist', sequence: 0, hardState, entries, snapshot });
     disk.complete();
     const actions = this.members.get(id)?.actions ?? [];

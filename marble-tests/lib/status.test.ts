@@ -16,7 +16,7 @@ import { expect, it } from 'vitest';
 import { clock } from '../../adapters/clock/clock.js';
 import { latency, memoryNetwork, partition } from '../../adapters/network/memory-network.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
-import { memoryStore } from '../../adapters/storage/memory-store.js';
+import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
 import type { Action, RaftConfig, RaftStatus } from '../../lib/index.js';
 import {
   clusterOf,
@@ -50,7 +50,8 @@ function cluster(delayMs = 1, sharing: typeof shareNode = shareNode) {
   const start = (id: string, random: number) => {
     const reducer = (sum: number, by: number) => ({ state: sum + by, result: null });
     const machine = stateMachine({ reducer, initialState: 0 });
-    const { recovered, storage } = memoryStore<readonly number[], number>();
+    const disk = new MemoryDisk<readonly number[], number>();
+    const { recovered, storage } = memoryStore(disk);
     const times = { electionTimeoutMs: { minimum: 12, jitter: 12 }, heartbeatMs: 4 };
     const core = raft({ id, ...(id !== 'd' && { initialVoters: voters }), ...recovered });
     const action$ = loop(core, {
@@ -60,7 +61,7 @@ function cluster(delayMs = 1, sharing: typeof shareNode = shareNode) {
       stateMachine: machine.adapter,
     }).pipe(sharing());
     action$.subscribe();
-    return { machine, action$ };
+    return { machine, action$, disk };
   };
   return { a: start('a', 0), b: start('b', 0.5), c: start('c', 0.9), d: start('d', 0.5), cut$ };
 }
@@ -77,8 +78,8 @@ it(
     const common = { term: 1, leaderId: 'a', commitIndex: 2, lastIndex: 2, config };
     const peers = ['b', 'c'].map((id) => ({ id, matchIndex: 2, silentHeartbeats: 0 }));
     const statuses = {
-      l: { role: 'leader', ...common, isMember: true, patience: 1, peers },
-      f: { role: 'follower', ...common, isMember: true, patience: 1, peers: [] },
+      l: { role: 'leader', ...common, isMember: true, isReady: true, patience: 1, peers },
+      f: { role: 'follower', ...common, isMember: true, isReady: true, patience: 1, peers: [] },
     } as const;
     m.expect(a.action$.pipe(selectStatus()), '41ms ^ 1s !').toBeObservable('41ms l', statuses);
     m.expect(b.action$.pipe(selectStatus()), '41ms ^ 1s !').toBeObservable('41ms f', statuses);
@@ -134,7 +135,35 @@ it(
   marbles((m) => {
     const { a } = cluster(12);
     const patience$ = part(a, ({ patience }) => patience);
-    m.expect(patience$, '^ 100ms !').toBeObservable('1 59ms 2 11ms 4', digits);
+    m.expect(patience$, '^ 100ms !').toBeObservable('1 71ms 2 23ms 4', digits);
+  }),
+);
+
+it(
+  'a node is ready while it is a member with a leader',
+  marbles((m) => {
+    const { a, c, d, cut$ } = cluster();
+    m.cold('60ms c 39ms h', { c: 'c', h: '' }).subscribe(cut$);
+    const isReady = (node: typeof a) => part(node, (status) => status.isReady);
+    m.expect(isReady(a), '^ 120ms !').toBeObservable('f 15ms t', flags);
+    m.expect(isReady(c), '^ 120ms !').toBeObservable('f 16ms t 62ms f 20ms t', flags);
+    m.expect(isReady(d), '^ 120ms !').toBeObservable('f', flags);
+  }),
+);
+
+it(
+  'a follower is not ready while its disk hangs, and keeps its leader',
+  marbles((m) => {
+    const { a, c } = cluster();
+    m.cold('40ms x').subscribe(() => {
+      c.disk.hold();
+      a.machine.dispatch$(1).subscribe();
+    });
+    m.cold('200ms x').subscribe(() => c.disk.release());
+    const isReady$ = part(c, ({ isReady }) => isReady);
+    m.expect(isReady$, '^ 300ms !').toBeObservable('f 16ms t 115ms f 66ms t', flags);
+    const leader$ = part(c, ({ leaderId }) => leaderId);
+    m.expect(leader$, '^ 300ms !').toBeObservable('n 16ms a', { n: null, a: 'a' });
   }),
 );
 
