@@ -300,6 +300,7 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   ],
   G11: [
     'A node that was restored from a backup has lost what it acknowledged',
+    'lib/own-data',
     'lib/lost-disk',
     'deployment/disk-check',
     ['lib/calls', 'B11: a follower that has restarted with a shorter log is asked from there on'],

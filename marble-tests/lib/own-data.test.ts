@@ -4,7 +4,16 @@ import { clusterIdOf, seededTerms } from '../../lib/cluster-id.js';
 import type { ClusterConfig, RaftConfig } from '../../lib/index.js';
 import { clusterOf, ConfigError, toDemoted, toJointConsensus } from '../../lib/index.js';
 import { isReady } from '../../lib/status.js';
-import { at, configProposed, minimumElapsed, only, received, timedOut, vote } from './alphabet.js';
+import {
+  at,
+  call,
+  configProposed,
+  minimumElapsed,
+  only,
+  received,
+  timedOut,
+  vote,
+} from './alphabet.js';
 import { ManualCluster } from './manual-cluster.js';
 
 type Config = Partial<RaftConfig<string, string>>;
@@ -257,6 +266,14 @@ describe('a copied storage', () => {
       ['x', 'y'],
       undefined,
     ]);
+  });
+
+  it('needs all votes, so that no other copy meets a leader too early', () => {
+    const cluster = running();
+    for (const id of abc) cluster.start(id, copyOf(cluster, id));
+    cluster.campaign('c');
+    for (const id of ['a', 'b', 'a']) cluster.campaign(id, 'a', 'b');
+    expect(leaders(cluster)).toEqual([]);
   });
 
   it.each([1, 3, 5])('starts if all %i voters were moved, and none of them ends', (voters) => {

@@ -40,6 +40,7 @@ export const reasons = {
   slow: 'the cluster recovers, but more slowly',
   cost: 'the result is the same, at a higher cost',
   room: 'the simulator of the core runs no rooms',
+  scripted: 'each rule for lost data has a scripted test, so the simulator is not asked',
   rare: 'too rare for 1,000 seeds, or for 20 deployments',
 } as const;
 

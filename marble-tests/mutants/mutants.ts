@@ -6,6 +6,7 @@ import { defects } from './list/defects.js';
 import { disks } from './list/disks.js';
 import { files } from './list/files.js';
 import { holds } from './list/holds.js';
+import { ownData } from './list/own-data.js';
 import { pieces } from './list/pieces.js';
 import { rooms } from './list/rooms.js';
 import { triggers } from './list/triggers.js';
@@ -22,6 +23,7 @@ export const mutants: readonly Mutant[] = [
   ...archives,
   ...triggers,
   ...holds,
+  ...ownData,
 ];
 
 /** The change of a planted bug in `list/`, for another test that must find it. */

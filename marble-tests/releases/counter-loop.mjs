@@ -4,7 +4,7 @@
  */
 import { createServer } from 'node:http';
 import { concatMap, fromEvent, pipe, takeUntil, tap } from 'rxjs';
-import { loop, raft, selectStatus } from 'rxraft';
+import { loop, raft, selectStatus, toDemoted, toJointConsensus } from 'rxraft';
 import { clock, turnScheduler } from 'rxraft/clock';
 import { valueCodec } from 'rxraft/codec';
 import { acceptPeers, websocketNetwork } from 'rxraft/network/websocket';
@@ -37,6 +37,9 @@ const routes = {
   status: () => JSON.stringify({ leader: status.leaderId }),
   local: () => lowest(machine.state),
   transfer: (target) => (target === id ? machine.read() : machine.transferLeadership(target)),
+  add: (learner) => machine.changeConfig({ ...status.config, nonVoters: [learner] }),
+  demote: (voter) => machine.changeConfig(toDemoted(status.config, voter)),
+  promote: (learner) => machine.changeConfig(toJointConsensus(status.config, [learner], [])),
 };
 const server = createServer(async ({ url }, response) => {
   const [, route, ...args] = url.split('/');
@@ -51,7 +54,7 @@ const store = await diskStore({ ...common, node: id, folder: flag('data') });
 const stop$ = fromEvent(process, 'SIGTERM').pipe(
   concatMap(() => machine.transferLeadership(null).catch(() => null)),
 );
-const initialVoters = [...peers.keys()];
+const initialVoters = flag('voters')?.split(',') ?? [...peers.keys()];
 const core = raft({ id, initialVoters, limits: { trailingEntries: 0 }, ...store.recovered });
 const sockets = acceptPeers(server);
 // Without an error handler, a failure of the node ends the process.
