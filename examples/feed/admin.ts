@@ -6,7 +6,7 @@ import { toJointConsensus } from 'rxraft';
 import { stateCodec, valueCodec } from 'rxraft/codec';
 import { RequestError } from 'rxraft/state-machine';
 import { reducerOf } from './model.js';
-import { isReady, type FeedNode } from './node.js';
+import type { FeedNode } from './node.js';
 import { codecs, socketOf } from './place.js';
 
 function operationsOf({ cluster, id, release, machine, status$, tls }: FeedNode) {
@@ -16,7 +16,7 @@ function operationsOf({ cluster, id, release, machine, status$, tls }: FeedNode)
       const status = await firstValueFrom(status$);
       const validUntil = tls.validUntil?.toISOString().slice(0, 10);
       const { pid } = process;
-      return { ...status, cluster, id, pid, release, validUntil, isReady: isReady(status) };
+      return { ...status, cluster, id, pid, release, validUntil };
     },
 
     async backup() {

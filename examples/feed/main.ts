@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, renameSync } from 'node:fs';
 import { program, type Command } from 'commander';
 import { isMember } from 'rxraft';
-import { founders, home, ids, openStore, removedFolder, urlOf } from './place.js';
+import { founders, home, ids, removedFolder, urlOf } from './place.js';
 import { askLeader, leader, running, runNode, start, stop } from './processes.js';
 import { backUp, createCluster, logEnds, recover, restore } from './recovery.js';
 
@@ -40,10 +40,9 @@ async function showPid(id: string): Promise<void> {
 }
 
 async function add(id: string): Promise<void> {
-  const { cluster, config } = await leader();
+  const { config } = await leader();
   const isUsed = isMember(config, id) || founders.includes(id) || existsSync(removedFolder(id));
   if (isUsed) throw new Error(`${id} is not a new id`);
-  await (await openStore(cluster, id)).close();
   await askLeader('add', id);
   console.log(`${id} is a learner`);
 }
@@ -72,7 +71,7 @@ function command(usage: string, purpose: string, action: Parameters<Command['act
   program.command(usage).description(purpose).action(action);
 }
 
-command('init', 'make the folders of the first cluster', init);
+command('init', 'name the first cluster', init);
 command('node <id>', 'run a node in the foreground', (id: string) => runNode(known(id)));
 command('start <ids...>', 'run nodes in the background', (all: string[]) => start(all.map(known)));
 command('stop [ids...]', 'stop these nodes, or all', (some: string[]) =>
@@ -83,7 +82,7 @@ command('leader', 'wait for a leader, and print its id', async () =>
   console.log((await leader()).id),
 );
 command('pid <id>', 'print the process id of a node', showPid);
-command('add <id>', 'add a learner, and make its folder', (id: string) => add(known(id)));
+command('add <id>', 'add a learner', (id: string) => add(known(id)));
 command('replace <voter> <learner>', 'swap a voter for a learner', (old: string, id: string) =>
   replace(known(old), known(id)),
 );

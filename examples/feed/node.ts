@@ -1,13 +1,12 @@
 /** One node: the operator, its four adapters, and TLS. */
 import { createServer } from 'node:https';
 import { concatMap, fromEvent, interval, merge, pipe, shareReplay, takeUntil } from 'rxjs';
-import { loop, raft, selectStatus, type Input, type RaftStatus } from 'rxraft';
+import { loop, raft, selectStatus, type Input } from 'rxraft';
 import { Certificates } from 'rxraft/certificates';
 import { clock, turnScheduler } from 'rxraft/clock';
 import { valueCodec } from 'rxraft/codec';
 import { acceptPeers, websocketNetwork } from 'rxraft/network/websocket';
 import { stateMachine } from 'rxraft/state-machine';
-import { ownerOf } from 'rxraft/storage/disk';
 import { initialState, reducerOf, type Command, type State } from './model.js';
 import { codecs, founders, home, openStore, peers } from './place.js';
 
@@ -15,9 +14,6 @@ export type FeedNode = Awaited<ReturnType<typeof createNode>>;
 
 /** Subscribing to `status$` starts the node. It completes after SIGTERM. */
 export async function createNode(cluster: string, id: string, release: number) {
-  if ((await ownerOf(`${home}/${cluster}/${id}`)) === null) {
-    throw new Error(`${id} has no data, and must not vote without it. Add a node with a new id`);
-  }
   const store = await openStore(cluster, id);
 
   const tls = new Certificates(`${home}/certs/${id}`);
@@ -61,6 +57,3 @@ export async function createNode(cluster: string, id: string, release: number) {
 
   return { cluster, id, release, machine, store, tls, server, status$ };
 }
-
-export const isReady = ({ isMember, leaderId }: RaftStatus): boolean =>
-  isMember && leaderId !== null;

@@ -59,18 +59,17 @@ export async function logEnds(): Promise<Map<string, LogPosition>> {
   return ends;
 }
 
-/** Only a new name keeps old nodes out. Their folders stay, and `current` changes last. */
+/** The folders of the old cluster stay, and `current` changes last. */
 export async function createCluster(
   voters: string[],
   seed?: (store: Store<Uint8Array, State>) => Promise<unknown>,
 ): Promise<void> {
   const cluster = `feed-${randomBytes(4).toString('hex')}`;
   await mkdir(`${home}/${cluster}`, { recursive: true });
-  for (const id of voters) {
-    const store = await openStore(cluster, id);
-    await (seed ? seed(store) : store.close());
+  if (seed) {
+    for (const id of voters) await seed(await openStore(cluster, id));
+    console.log(`The old cluster stays in ${home}/${currentCluster()}`);
   }
-  if (seed) console.log(`The old cluster stays in ${home}/${currentCluster()}`);
   await symlink(cluster, `${home}/${cluster}.link`);
   await rename(`${home}/${cluster}.link`, `${home}/current`);
   console.log(`The new cluster ${cluster} has the voters ${voters.join(', ')}`);

@@ -7,7 +7,7 @@ import { NotLeader, RequestError } from 'rxraft/state-machine';
 import { WebSocketServer } from 'ws';
 import { serveFeed } from './feed.js';
 import { maxPostBytes } from './model.js';
-import { isReady, type FeedNode } from './node.js';
+import type { FeedNode } from './node.js';
 import { ids, urlOf } from './place.js';
 
 const maxConnections = 256;
@@ -45,7 +45,7 @@ export function webServer({ cluster, id, machine, status$ }: FeedNode): Server {
     if (route === 'GET /page.js') return script;
     if (route === 'POST /posts') return post(request);
     if (route !== 'GET /readyz') return [404, 'not found\n'];
-    return isReady(await firstValueFrom(status$)) ? [200, 'ready\n'] : [503, 'not ready\n'];
+    return (await firstValueFrom(status$)).isReady ? [200, 'ready\n'] : [503, 'not ready\n'];
   }
 
   /** Only after 307 and 503 is it safe to send a post again. */
@@ -70,7 +70,7 @@ export function webServer({ cluster, id, machine, status$ }: FeedNode): Server {
   // Without heartbeats, the clients of a node that is cut off move on.
   const heartbeat$ = timer(0, 1000).pipe(
     withLatestFrom(status$, (_, status) => status),
-    filter(isReady),
+    filter(({ isReady }) => isReady),
     map(({ leaderId, config }) => ({
       node: id,
       leader: urlOf(leaderId ?? id),

@@ -165,7 +165,6 @@ it('refuses bad input and wrong steps, and no node ends', async () => {
   writeFileSync(join(example.folder, 'cut.backup'), 'x');
   const steps = {
     'feed add c': 'c is not a new id',
-    'feed node d': 'd has no data',
     'feed replace c d': 'd is not a learner',
     'feed recover a a,b,c': 'a still runs',
     'feed restore cut.backup a,b,c': 'cut.backup is not a backup',
@@ -201,7 +200,7 @@ it('no step of the page loses a post that its source had, and each feed is exact
   const renewed = new X509Certificate(readFileSync(`${example.folder}/data/feed/certs/a/node.pem`));
   expect(renewed.fingerprint256).not.toBe(before);
 
-  await typeNext('rm -r data/feed/current/c');
+  expect(await typeNext('rm -r data/feed/current/c')).toMatch(/c is a voter .* storage is empty/);
   expect(await typeNext('feed replace c d')).toContain('d has replaced c');
   await goesOn();
   await expect.poll(servedCertificate, { interval: 250 }).toBe(renewed.fingerprint256);

@@ -113,10 +113,11 @@ it('adds a learner, replaces a voter by it, and hands it the leadership', async 
     const reducer = (sum: number, by: number) => ({ state: sum + by, result: sum + by });
     const machine = stateMachine({ reducer, initialState: 0 });
     const voters = id === 'd' ? {} : { initialVoters: ['a', 'b', 'c'] };
-    const core = raft<readonly number[], number>({ id, ...voters });
+    const { recovered, storage } = memoryStore<readonly number[], number>();
+    const core = raft({ id, ...voters, ...recovered });
     const adapters = {
       clock: clock(),
-      storage: memoryStore<readonly number[], number>().storage,
+      storage,
       network: network.node(id),
       stateMachine: machine.adapter,
     };
@@ -133,7 +134,7 @@ it('adds a learner, replaces a voter by it, and hands it the leadership', async 
   await leader.machine.dispatch(40);
   await lastValueFrom(from(addLearner(leader.machine, leader.config, 'd')));
   expect(leader.config.nonVoters).toEqual(['d']);
-  await lastValueFrom(from(replaceVoter(leader.machine, leader.config, leaving, 'd')));
+  await lastValueFrom(from(replaceVoter(leader.machine, () => leader.config, leaving, 'd')));
   expect(await lastValueFrom(from(handOver(leader.machine, 'd')))).toBe('d');
   expect(await nodes[3]?.machine.dispatch(2)).toBe(42);
   expect(nodes[3]?.config.voters.toSorted()).toEqual([leader.id, staying, 'd'].sort());
