@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { origin } from '../../lib/position.js';
-import { hasReplicaMarks } from '../storage/disk/copy-detection.js';
+import { hasReplicaMarks, markAsCopy, removeIdentities } from '../storage/disk/copy-detection.js';
 import { rejectUnmigrated } from '../storage/disk/first-release.js';
 import { lockFolder } from '../storage/disk/folder-lock.js';
 import { syncFolder, writeLostPosition } from '../storage/disk/folder.js';
@@ -37,10 +37,12 @@ export async function setDataAside(folder: string): Promise<{ copy: string; kind
     if (copy === null) throw noData(folder);
     // If this is interrupted, the node must not vote with the files that are left.
     await writeLostPosition(folder, origin);
+    await markAsCopy(folder);
     await removeRecoveryPlan(folder);
     await removeRecordsFile(folder);
-    for (const name of old) if (!name.startsWith('lost-')) await rm(join(folder, name));
+    for (const name of old) if (!/^(lost|identity)-/.test(name)) await rm(join(folder, name));
     await syncFolder(folder);
+    await removeIdentities(folder);
     return { copy, kind };
   } finally {
     await lock.release();

@@ -20,6 +20,7 @@ import { LogWriter } from './log-writer.js';
 import { MutableLog } from './mutable-log.js';
 import type { Head, Identity } from './records.js';
 import {
+  clusterIdKey,
   damaged,
   decoded,
   emptyHead,
@@ -252,7 +253,9 @@ export async function recover<C, S>(
   const writer = writerOf(head, place);
   const entries = await replay(database, place, writer, snapshot?.position ?? origin);
   const { generation, currentTerm, votedFor } = head;
-  const recovered = { generation, currentTerm, votedFor, snapshot, entries };
+  const clusterId = (writer.clusterId = await readClusterId(database, place.where));
+  const hardState = { currentTerm, votedFor, ...(clusterId !== undefined && { clusterId }) };
+  const recovered = { generation, ...hardState, snapshot, entries };
   try {
     recoveredOf({ id: place.node, ...recovered });
   } catch (error) {
@@ -279,6 +282,11 @@ async function readHead(database: Readable, where: string): Promise<Head> {
   const sealed = await database.get(headKey);
   if (sealed === undefined) throw missing(where, 'the head is missing');
   return openHead(sealed, `${where}, head`);
+}
+
+async function readClusterId(database: Readable, where: string): Promise<number | undefined> {
+  const sealed = await database.get(clusterIdKey);
+  return sealed && openNumbered(clusterIdKey, sealed, `${where}, cluster`).number;
 }
 
 async function readSnapshot<C, S>(

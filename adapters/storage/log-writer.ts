@@ -14,7 +14,14 @@ import type { Codec } from '../codec/values.js';
 import { packEntries, packSnapshot } from '../codec/entries.js';
 import { MutableLog } from './mutable-log.js';
 import type { Head } from './records.js';
-import { headKey, recordKey, sealHead, sealNumbered, snapshotKey } from './records.js';
+import {
+  clusterIdKey,
+  headKey,
+  recordKey,
+  sealHead,
+  sealNumbered,
+  snapshotKey,
+} from './records.js';
 
 export type Operation =
   | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
@@ -36,6 +43,8 @@ export class LogWriter<C, S> {
   private readonly history = new MutableLog('none');
   private readonly records: LiveRecord[] = [];
   private operations: Operation[] = [];
+  /** As it is saved. */
+  clusterId: number | undefined;
 
   constructor(
     public head: Head,
@@ -75,11 +84,19 @@ export class LogWriter<C, S> {
       if (hardState) {
         const { currentTerm, votedFor } = hardState;
         this.head = { ...this.head, currentTerm, votedFor };
+        this.saveClusterId(hardState.clusterId);
       }
     }
     this.head = { ...this.head, firstRecord: this.records[0]?.number ?? this.head.nextRecord };
     this.put(headKey, sealHead(this.head));
     return this.operations;
+  }
+
+  private saveClusterId(id: number | undefined): void {
+    if (id === this.clusterId) return;
+    this.clusterId = id;
+    if (id === undefined) this.operations.push({ type: 'del', key: clusterIdKey });
+    else this.put(clusterIdKey, sealNumbered(clusterIdKey, id, new Uint8Array(0)));
   }
 
   private append(entries: LogEntries<C>): void {

@@ -69,7 +69,7 @@ export class MemoryDisk<C = unknown, S = unknown> {
   erase(hardState: HardState): void {
     if (this.isInUse) throw lockedDisk();
     this.log = new MutableLog();
-    this.hardState = hardState;
+    this.hardState = savedPartOf(hardState);
     this.snapshot = this.lostMark = this.marks = null;
     this.commitIndex = 0;
     this.knownPeers = [];
@@ -109,7 +109,7 @@ export class MemoryDisk<C = unknown, S = unknown> {
       throw new StoreError('failed', location, (cause as Error).message, { cause });
     }
     if (snapshot !== null) this.snapshot = snapshot;
-    if (hardState !== null) this.hardState = hardState;
+    if (hardState !== null) this.hardState = savedPartOf(hardState);
   }
 }
 
@@ -190,6 +190,11 @@ export function memoryStore<C, S>(
     },
     close: () => Promise.resolve(),
   };
+}
+
+/** `isCopy` is only for a store that can tell a copy. */
+function savedPartOf({ currentTerm, votedFor, clusterId }: HardState): HardState {
+  return { currentTerm, votedFor, ...(clusterId !== undefined && { clusterId }) };
 }
 
 function lockedDisk(): StoreError {

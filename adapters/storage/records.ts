@@ -4,6 +4,7 @@
  *
  *     identity   the node and the cluster that the store belongs to
  *     head       the newest batch: its number, term and vote, and the range of live records
+ *     cluster    the `clusterId` of the newest `hardState`, if that has one
  *     snapshot   the number of its batch, and the snapshot
  *     lost       the `lostMark`, if one was saved
  *     committed  the index of a committed entry; it may lag or be missing
@@ -80,6 +81,7 @@ const headSchema = strictObject({
 
 export const identityKey: Uint8Array = textKey('identity');
 export const headKey: Uint8Array = textKey('head');
+export const clusterIdKey: Uint8Array = textKey('cluster');
 export const lostKey: Uint8Array = textKey('lost');
 export const snapshotKey: Uint8Array = textKey('snapshot');
 

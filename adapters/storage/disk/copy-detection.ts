@@ -7,6 +7,8 @@
  *
  * Some file systems number their files anew at each mount, and copies on macOS, Windows and SMB can
  * keep creation times. The ctime of the identity tells these apart: no copy keeps it.
+ *
+ * The name has the further part `-0` unless the start rules of `replica()` have saved it.
  */
 import { open, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -34,11 +36,20 @@ export async function markAsCopy(folder: string): Promise<void> {
   await syncFolder(folder);
 }
 
-/** Makes this folder the original. Call it at each start, so that each run has its own identity. */
-export async function saveIdentity(folder: string, generation: number): Promise<void> {
+/**
+ * Makes this folder the original. Call it at each start, so that each run has its own identity.
+ * The folder of a replica stays one.
+ */
+export async function saveIdentity(
+  folder: string,
+  generation: number,
+  by: 'replica' | 'store' = 'replica',
+): Promise<void> {
   const { inode, created } = await fileIdOf(folder);
-  const path = join(folder, `identity-${inode}-${created}-${generation}-${Date.now()}`);
-  const [name, ...others] = await identitiesIn(folder);
+  const names = await identitiesIn(folder);
+  const end = by === 'replica' || names.some(isReplicaMark) ? '' : '-0';
+  const path = join(folder, `identity-${inode}-${created}-${generation}-${Date.now()}${end}`);
+  const [name, ...others] = names;
   for (const each of others) await removeFile(join(folder, each));
   // A rename, because a crash must not leave two identities.
   if (name === undefined) await (await open(path, 'a', fileMode)).close();
@@ -46,9 +57,19 @@ export async function saveIdentity(folder: string, generation: number): Promise<
   await syncFolder(folder);
 }
 
+/** For a folder whose data is deleted. */
+export async function removeIdentities(folder: string): Promise<void> {
+  for (const name of await identitiesIn(folder)) await removeFile(join(folder, name));
+  await syncFolder(folder);
+}
+
 /** Only `replica()` and the nodes built on it save these marks. `markAsCopy` alone is no sign. */
 export async function hasReplicaMarks(folder: string): Promise<boolean> {
-  return (await readdir(folder)).some((name) => /^(identity-(?!0-0-0$)|incarnation-)/.test(name));
+  return (await readdir(folder)).some(isReplicaMark);
+}
+
+function isReplicaMark(name: string): boolean {
+  return /^(identity(?!-0-0-0$)(-\d+){1,4}$|incarnation-)/.test(name);
 }
 
 async function identitiesIn(folder: string): Promise<string[]> {

@@ -31,9 +31,10 @@ import {
   syncFolder,
   writeLostPosition,
 } from './folder.js';
-import { hasReplicaMarks, isCopy, markAsCopy, saveIdentity } from './copy-detection.js';
+import { hasReplicaMarks, isCopy } from './copy-detection.js';
 import type { SnapshotFile } from './log-blocks.js';
 import { recoverLog } from './log-recovery.js';
+import { OwnMarks } from './own-marks.js';
 import type { VoteMarks } from './vote-marks.js';
 import { markAsCut, openVoteMarks } from './vote-marks.js';
 import { removeFile } from './system.js';
@@ -86,7 +87,7 @@ export interface DiskStore<C, S = SnapshotFile> extends Store<C, S> {
   readonly isCopy: () => Promise<boolean>;
   /** Makes `isCopy` true. Rejects with a StoreError. */
   readonly markAsCopy: () => Promise<void>;
-  /** Makes this folder the original. Rejects with a StoreError. */
+  /** Makes this folder the original, and that of a replica. Rejects with a StoreError. */
   readonly saveIdentity: () => Promise<void>;
   /** @internal Whether `replica()` has run on the folder. Rejects with a StoreError. */
   readonly isOfReplica?: () => Promise<boolean>;
@@ -95,6 +96,9 @@ export interface DiskStore<C, S = SnapshotFile> extends Store<C, S> {
 /**
  * Opens a folder and durably increments its generation. Rejects with a StoreError if it can't be
  * opened or is not complete (see `StoreFault`), and leaves the data unchanged.
+ *
+ * `recovered.isCopy` is true for a folder that was copied, or moved to another disk, after a node
+ * had run on it. It stays true until a node on that folder has caught up.
  *
  * With the codec `snapshots`, the store saves and recovers the state itself, so it fits each
  * network, `customReplica` and a room. It encodes a state in one step, and later writes wait for
@@ -173,9 +177,11 @@ async function openStore<C, S>(
   const least = isBound ? bound.last : lost;
   const generation = Math.max(before?.generation ?? 0, lost.index * generationsPerEntry) + 1;
   const entries = content.log.entries();
+  const ownMarks = await OwnMarks.read(folder, generation);
   const recovered = {
     generation,
     ...hardState,
+    ...ownMarks.recovered(hardState),
     snapshot,
     entries,
     commitIndex,
@@ -211,6 +217,7 @@ async function openStore<C, S>(
       peerLogs,
     });
     await syncFolder(folder);
+    if (term > 0) await ownMarks.identify();
     for (const segment of obsolete) await removeFile(segmentPath(folder, segment));
     await snapshots.clean();
   } catch (error) {
@@ -218,6 +225,9 @@ async function openStore<C, S>(
     await log.close();
     throw error;
   }
+  const fail = (error: unknown): never => {
+    throw storeErrorOf(folder, error);
+  };
   const store = storeOf<C, S, FileOrBytes>({
     where: folder,
     recovered: { ...recovered, snapshot: saved },
@@ -226,7 +236,8 @@ async function openStore<C, S>(
       isInLog: (position) => log.has(position),
     },
     write: async (actions) => {
-      await log.write(haveFiles(actions) ? actions : await snapshots.write(actions));
+      const written = haveFiles(actions) ? actions : await snapshots.write(actions);
+      await ownMarks.around(actions, () => log.write(written)).catch(fail);
       acknowledged.note({ number: log.number });
     },
     noteCommitted: (index) => {
@@ -240,9 +251,6 @@ async function openStore<C, S>(
       await release();
     },
   });
-  const fail = (error: unknown): never => {
-    throw storeErrorOf(folder, error);
-  };
   return {
     ...store,
     snapshots: snapshots as SnapshotStore<unknown> as SnapshotStore<S>,
@@ -261,8 +269,8 @@ async function openStore<C, S>(
     isOutdated: lostPosition !== null && samePosition(lostPosition, origin),
     setLostPosition: (position) => writeLostPosition(folder, position).catch(fail),
     isCopy: () => isCopy(folder).catch(fail),
-    markAsCopy: () => markAsCopy(folder).catch(fail),
-    saveIdentity: () => saveIdentity(folder, generation).catch(fail),
+    markAsCopy: () => ownMarks.markAsCopy().catch(fail),
+    saveIdentity: () => ownMarks.saveIdentity('replica').catch(fail),
     isOfReplica: () => hasReplicaMarks(folder).catch(fail),
   };
 }

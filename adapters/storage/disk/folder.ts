@@ -14,7 +14,7 @@ export { fileMode, syncFolder };
  */
 export const storeFile = new RegExp(
   '^(log-\\d{10}|snapshot-[0-9a-f]+(\\.part)?|acknowledged|lock-[0-9a-f]+|' +
-    '(lost|identity|cut|incarnation)-[\\d-]+)$',
+    '(lost|identity|cut|incarnation|clusterid)-[\\d-]+)$',
 );
 
 export const recordsFileName = 'records.sqlite';
@@ -102,7 +102,7 @@ export function writeLostPosition(folder: string, position: LogPosition | null):
 }
 
 /** A mark is an empty file `KIND-NUMBER-…`. A name is never half written. */
-type MarkKind = 'lost' | 'cut' | 'incarnation' | 'archived';
+type MarkKind = 'lost' | 'cut' | 'incarnation' | 'archived' | 'clusterid';
 
 async function markFiles(folder: string, kind: MarkKind): Promise<string[]> {
   const form = new RegExp(`^${kind}(-\\d+)+$`);
