@@ -35,6 +35,7 @@ export interface OwnData {
   readonly isStored: boolean;
   /** See `RaftConfig`. */
   readonly rejoins: boolean;
+  readonly hasOwnHistory: boolean;
   clusterId: number | undefined;
   /** The nodes that have shown another `clusterId`. */
   strangers: NodeId[];

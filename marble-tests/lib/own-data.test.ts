@@ -398,6 +398,15 @@ describe('a node of another cluster', () => {
   });
 });
 
+it('a node with its own history gets no id from clusterProposed', () => {
+  const cluster = stored(0, { hasOwnHistory: true });
+  for (const id of abc) cluster.start(id);
+  cluster.run('a', { type: 'clusterProposed', proposal: 1, voters: abc });
+  cluster.settle();
+  const ids = cluster.sent.map(({ input }) => 'message' in input && input.message.clusterId);
+  expect(new Set(ids)).toEqual(new Set([undefined]));
+});
+
 describe('a change of the members', () => {
   it('makes only a learner a voter', () => {
     const cluster = running(1);
