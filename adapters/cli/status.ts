@@ -127,7 +127,11 @@ export async function clusterReport(
     const { id, pid, role, term, commit, applied, keys, bytes, reducer, archive } = status;
     const membership = membershipOf(id);
     const state = { keys, bytes, reducer, address, membership, reachable: true } as const;
-    const more = { release: releaseOf(status), ...(archive && { archive }) };
+    const more = {
+      isReady: status.isReady,
+      release: releaseOf(status),
+      ...(archive && { archive }),
+    };
     return { id, pid, role, term, commit, applied, ...state, ...more };
   });
   nodes.sort(byId);

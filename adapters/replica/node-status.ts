@@ -72,6 +72,8 @@ const nodeStatus = v.object({
   leader: v.nullable(v.string()),
   commit: count,
   applied: count,
+  /** As in `ReplicaStatus`. A node that reports none may or may not be ready. */
+  isReady: v.optional(v.boolean()),
   keys: v.optional(count),
   bytes: v.optional(count),
   /** How much data each member can hold that answers the leader. */

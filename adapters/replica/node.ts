@@ -82,6 +82,7 @@ export function buildNode<S>(
     parts.commitAwaited$,
   );
   const stored = storedIndexes(recovered);
+  tracker.trackReadiness(() => !saved.isLoading && core.isReady());
 
   const input$ = new Subject<Input<Batch, S>>();
   const action$ = new Subject<Action<Batch, S>>();
@@ -140,6 +141,7 @@ export function buildNode<S>(
     }),
     alongside(node, [
       () => progress$,
+      () => onEach(saved.isLoading$, () => tracker.checkReadiness()),
       () => onEach(ranked$, setPriority).pipe(takeUntil(stop$)),
       () => snapshotCheck$ ?? EMPTY,
       ...ownDuties,

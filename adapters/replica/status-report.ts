@@ -52,6 +52,7 @@ export function nodeStatusOf(node: NodeParts, running: RunningNode | null): Node
     commit,
     applied,
     leader,
+    isReady: tracker.isReadyNow,
     ...(keys !== undefined && { keys }),
     ...(bytes !== undefined && { bytes }),
     health: tracker.health.report(running?.saved.isLoading ?? true),

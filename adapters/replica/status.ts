@@ -39,6 +39,11 @@ export interface ReplicaStatus {
   readonly snapshotFault: string | null;
   /** The cluster has removed this node: it may be stopped. False again if it is added again. */
   readonly isRemoved: boolean;
+  /**
+   * The node is a voter with a leader, its disk works, and it has loaded its state. Use it for a
+   * load balancer, and before you restart the next node.
+   */
+  readonly isReady: boolean;
 }
 
 /** The newest configuration in the log. */
@@ -74,6 +79,8 @@ export interface TrackedStatus extends Readonly<
   readonly isOutside$: Observable<boolean>;
 }
 
+const stopped = { role: 'follower', leaderId: null, isReady: false } as const;
+
 export class StatusTracker {
   /** Shows a stopped node as a follower without a leader, and ends with the error of the node. */
   readonly status$: BehaviorSubject<ReplicaStatus>;
@@ -107,6 +114,8 @@ export class StatusTracker {
   checksum: StateChecksum | null = null;
   /** On a leader: the members that were too old for an upgrade, or silent, when it asked last. */
   upgradeAwaits: readonly NodeId[] = [];
+  /** `isReady` of the core, and no snapshot is being loaded. */
+  private isNodeReady = (): boolean => false;
   /** The identity of the history. Null until it is applied; then it never changes. */
   readonly history$ = new BehaviorSubject<string | null>(null);
 
@@ -126,6 +135,7 @@ export class StatusTracker {
       version: 1,
       config: noCluster,
       isRemoved: false,
+      isReady: false,
       snapshotFault: null,
     };
     this.health = new HealthTracker(id, priority, maxLagHeartbeats);
@@ -134,6 +144,11 @@ export class StatusTracker {
 
   get phase(): Phase {
     return this.phase$.value;
+  }
+
+  /** Unlike `current`, it waits for no action, and is false once the node has stopped. */
+  get isReadyNow(): boolean {
+    return this.leader$.value !== null && this.isReady(this.current);
   }
 
   /** The highest commit index that this node knows. It can be beyond the end of its log. */
@@ -168,8 +183,17 @@ export class StatusTracker {
       case 'committed':
         return this.onCommitted(action.commitIndex);
       default:
-        return;
+        return this.checkReadiness();
     }
+  }
+
+  /** Calls the function at each action and each change of the status. */
+  trackReadiness(isNodeReady: () => boolean): void {
+    this.isNodeReady = isNodeReady;
+  }
+
+  checkReadiness(): void {
+    if (this.isReady(this.current) !== this.current.isReady) this.set({});
   }
 
   onApplied(appliedIndex: LogIndex, version = 1): void {
@@ -179,6 +203,7 @@ export class StatusTracker {
 
   onLoaded(): void {
     this.isLoaded = true;
+    this.checkReadiness();
     this.loaded$.next(true);
     this.loaded$.complete();
   }
@@ -219,7 +244,7 @@ export class StatusTracker {
   /** The node stops: it neither leads nor follows. */
   retire(): void {
     this.leader$.next(null);
-    this.status$.next({ ...this.status$.value, role: 'follower', leaderId: null });
+    this.status$.next({ ...this.status$.value, ...stopped });
   }
 
   /** `error`: what ended the node, or null. */
@@ -289,17 +314,25 @@ export class StatusTracker {
       version,
       config,
       isRemoved,
+      isReady: this.isReady(this.current),
       snapshotFault,
     });
   }
 
   private set(change: Partial<ReplicaStatus>): void {
-    this.publish({ ...this.current, ...change });
+    const status = { ...this.current, ...change };
+    this.publish({ ...status, isReady: this.isReady(status) });
+  }
+
+  /** The core is ahead of its actions, so the status must also show the leader and the member. */
+  private isReady({ leaderId, config, isRemoved }: ReplicaStatus): boolean {
+    const isFollowing = leaderId !== null && !isRemoved && isMember(config, this.id);
+    return isFollowing && this.isLoaded && this.isNodeReady();
   }
 
   private publish(status: ReplicaStatus): void {
     const isRunning = this.status$.value === this.current;
     this.current = status;
-    this.status$.next(isRunning ? status : { ...status, role: 'follower', leaderId: null });
+    this.status$.next(isRunning ? status : { ...status, ...stopped });
   }
 }

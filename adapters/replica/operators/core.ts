@@ -8,6 +8,7 @@ import type { Input } from '../../../lib/input.js';
 import { Node } from '../../../lib/node.js';
 import type { LogIndex } from '../../../lib/position.js';
 import { raft } from '../../../lib/raft.js';
+import { isReady } from '../../../lib/status.js';
 import { turnScheduler } from '../../clock/turn-scheduler.js';
 import { Recorder } from '../../trace/recorder.js';
 import { traced } from '../../trace/trace.js';
@@ -28,6 +29,8 @@ export type Consensus<S> = OperatorFunction<Input<Batch, S>, Action<Batch, S>>;
 
 export interface Core<S> extends Consensus<S> {
   readonly node: Pick<Node<Batch, S>, 'role' | 'log' | 'compactedIndex' | 'peers'>;
+  /** As in `RaftStatus`. */
+  readonly isReady: () => boolean;
 }
 
 /** For one subscription. Throws a ConfigError. */
@@ -84,7 +87,7 @@ export function coreOf<S>(
       config.entries = null;
       return recorder?.flush;
     });
-  return Object.assign(operator, { node });
+  return Object.assign(operator, { node, isReady: () => isReady(node['state']) });
 }
 
 /** Longer commands are recorded by size only. */

@@ -9,6 +9,8 @@ export interface Progress {
   readonly loaded: () => number | null;
   readonly leader: () => NodeId | null;
   readonly isVoter: () => boolean;
+  /** As in the status. */
+  readonly isReady: () => boolean;
   /** The highest commit index that this node knows. It can be beyond the end of its log. */
   readonly committed: () => LogIndex;
   readonly applied: () => LogIndex;
@@ -17,12 +19,12 @@ export interface Progress {
 }
 
 /**
- * Null if the node is ready: it knows a leader, is a voter, and has applied the entries that it
- * knows to be committed. Otherwise the reason. Waits up to `timeoutMs`, because
- * under load a node is always slightly behind. Never rejects.
+ * Null if the status has `isReady`, and the node has applied the entries that it knows to be
+ * committed. Otherwise the reason. Waits up to `timeoutMs`, because under load a node is always
+ * slightly behind. Never rejects.
  */
 export function unreadinessOf(progress: Progress, timeoutMs = 1000): Promise<string | null> {
-  const { id, leader, isVoter, loaded, committed, applied, read } = progress;
+  const { id, leader, isVoter, isReady, loaded, committed, applied, read } = progress;
   const share = loaded();
   if (share !== null) {
     return Promise.resolve(`${id} is loading its state: ${Math.floor(share * 100)} % done`);
@@ -37,6 +39,7 @@ export function unreadinessOf(progress: Progress, timeoutMs = 1000): Promise<str
   // A rolling restart must not stop the next node until this one votes again.
   const notVoter = `${id} is not a voter`;
   if (!isVoter()) return Promise.resolve(notVoter);
+  const notReady = `${id} does not vote yet, has lost its leader, or waits for its disk`;
   const isLeader = leaderId === id;
   const caughtUp$ = timer(0, 20).pipe(
     filter(() => applied() >= target),
@@ -53,7 +56,7 @@ export function unreadinessOf(progress: Progress, timeoutMs = 1000): Promise<str
       // A leader whose queue is full is busy. One without a majority steps down soon.
       catchError((error: unknown) => of(error instanceof Overloaded ? null : reason())),
       // Check again: the new entries may have made this node a non-voter.
-      map((text) => (isVoter() ? text : notVoter)),
+      map((text) => (isVoter() ? (text ?? (isReady() ? null : notReady)) : notVoter)),
     ),
   );
 }

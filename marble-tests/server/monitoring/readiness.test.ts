@@ -9,6 +9,7 @@ const follower: Progress = {
   leader: () => 'n2',
   loaded: () => null,
   isVoter: () => true,
+  isReady: () => true,
   committed: () => 7,
   applied: () => 7,
   read: () => Promise.reject(new Error('it does not lead')),
@@ -33,6 +34,10 @@ describe('a node', () => {
 
   it('is not ready while it is a non-voter', async () => {
     expect(await unreadinessOf({ ...follower, isVoter: () => false })).toBe('n1 is not a voter');
+  });
+
+  it('is not ready unless its status is', async () => {
+    expect(await unreadinessOf({ ...follower, isReady: () => false })).toContain('its disk');
   });
 
   it('is not ready if the entries that it waits for make it a non-voter', async () => {
