@@ -162,6 +162,7 @@ export class HostedNode implements StartedNode {
       address,
       olderMembers,
       initialVoters: (recovered) => initialVotersOf({ ...recovered, initialVoters }) ?? [],
+      listed: Object.keys(nodes),
       openStore: () => this.openStore(),
       others: () => others.all(),
       addressOf: (each) => others.addressOf(each),

@@ -31,7 +31,8 @@ export interface ProgramOptions extends CommonOptions, SecurityOptions {
   /**
    * The voters of a new cluster. They must be the same on all nodes, which reject each other
    * otherwise. `[]`: the node will be added to an existing cluster with `rxraft add` or
-   * `changeVoters`. A node with a log ignores this option. Default: all `nodes`.
+   * `changeVoters`. A node with a log ignores this option. A new cluster begins when all `nodes`
+   * run, also those that are not among these voters. Default: all `nodes`.
    */
   readonly initialVoters?: readonly NodeId[];
   /**

@@ -95,6 +95,24 @@ it.each([
   expect(stepOf({ disk: 'copy' }, peers, {}, elapsedMs)).toMatchObject({ type });
 });
 
+describe('an empty founder that lists further nodes', () => {
+  const founder = { disk: 'empty', term: 0, config: clusterOf(['a']), listed: voters } as const;
+  const empty = (id: string): Peer => peer(id, { history: null }, { term: 0, lastIndex: 0 });
+
+  it.each<[string, Peer[], string[], object]>([
+    ['all are silent', [], [], { ...barrier, reason: { missing: ['b', 'c'] } }],
+    ['one is silent', [empty('b')], ['b'], { ...barrier, reason: { missing: ['c'] } }],
+    ['one has data', [empty('b'), peer('c')], ['b'], { ...barrier, reason: { missing: [] } }],
+    ['all are empty', [empty('b'), empty('c')], ['b', 'c'], { type: 'takePart' }],
+  ])('if %s', (_, peers, unused, step) => {
+    expect(stepOf(founder, peers, { atTermZero: new Set(unused) })).toMatchObject(step);
+  });
+
+  it('waits for none of them once it has data', () => {
+    expect(stepOf({ ...founder, disk: 'own', term: 2 }, [])).toEqual({ type: 'takePart' });
+  });
+});
+
 describe('beside nodes of another history', () => {
   it.each([
     [voters, ['b'], 'takePart'],

@@ -30,6 +30,8 @@ type Barrier = Extract<NodeAnswer, { type: 'barrier' }>;
 export interface DiskCheckOptions<S = unknown> extends StartExchangeOptions {
   /** Of the store, or those of a new cluster if it is empty. */
   readonly initialVoters: (recovered: Recovered) => readonly NodeId[];
+  /** An empty founder waits for these nodes, too. */
+  readonly listed?: readonly NodeId[];
   readonly openStore: () => Promise<StartStore<S>>;
   /** Asks the known nodes for the addresses of others. */
   readonly findNodes?: () => Promise<unknown>;
@@ -166,7 +168,7 @@ export class DiskCheck<S = unknown> {
   }
 
   private async stateOf(store: StartStore<S>): Promise<StartState> {
-    const { id, initialVoters, incarnationOf } = this.options;
+    const { id, initialVoters, listed, incarnationOf } = this.options;
     const { currentTerm: term, entries, snapshot, lostPosition = origin } = store.recovered;
     const { incarnation = 0, isCut = false } = store.voteMarks ?? {};
     const stored = entries?.configs.at(-1)?.config ?? snapshot?.config;
@@ -175,7 +177,7 @@ export class DiskCheck<S = unknown> {
     const end = endOf(store.recovered);
     const last = comparePositions(lostPosition, end) > 0 ? lostPosition : end;
     const config = stored ?? clusterOf(initialVoters(store.recovered));
-    const known = { id, config, term, last, incarnation, isCut, lastSilenceMs: 0 };
+    const known = { id, config, listed, term, last, incarnation, isCut, lastSilenceMs: 0 };
     if (store.isOutdated || incarnationOf(id) > incarnation) return { ...known, disk: 'outdated' };
     if (term === 0) return { ...known, disk: 'empty' };
     if (this.hasBarrier) return { ...known, disk: 'readmitted' };

@@ -6,7 +6,8 @@
  * entry. So the consensus core does not start before one of these rules applies.
  *
  * 1. **A new cluster.** The disk is empty, and each other initial voter has since reported the term
- *    0. So there was no candidate that this node could have voted for.
+ *    0. So there was no candidate that this node could have voted for. Each other listed node must
+ *    report that too, because it may have been added to a cluster that these voters have founded.
  * 2. **A barrier.** The leader has made the node a non-voter, and a majority of the other voters
  *    has committed a new entry (`rejoin.ts`). The node starts in the leader's term, and votes only
  *    for logs with that entry (`lostPosition`): they have all committed entries. A candidate with
@@ -54,6 +55,8 @@ export interface StartState {
   readonly id: NodeId;
   /** The newest configuration on the disk, or the initial one. */
   readonly config: ClusterConfig;
+  /** The nodes in its options. */
+  readonly listed?: readonly NodeId[] | undefined;
   readonly term: Term;
   /** The node votes as if its log ended here. */
   readonly last: LogPosition;
@@ -79,7 +82,7 @@ export interface Answers {
 /** Why a node waits. */
 export type Waiting =
   /**
-   * The disk is empty, or an older copy. The node waits for these initial voters of a new cluster,
+   * The disk is empty, or an older copy. The node waits for these nodes of a new cluster,
    * or, if there are none, for the leader of the others.
    */
   | { readonly type: 'waitingForNodes'; readonly missing: readonly NodeId[] }
@@ -159,12 +162,16 @@ function checkDisk({ disk, incarnation }: StartState, peers: readonly Peer[]): S
 function checkLostDisk(state: StartState, { peers, atTermZero }: Answers): Step | null {
   const { disk, config, term } = state;
   if (disk !== 'empty' && disk !== 'outdated') return null;
-  const missing = otherVoters(state).filter((id) => !atTermZero.has(id));
-  if (disk === 'empty' && config.voters.length > 0) {
+  const isFounder = disk === 'empty' && config.voters.length > 0;
+  const listed = isFounder ? (state.listed ?? []).filter((id) => id !== state.id) : [];
+  const awaited = [...new Set([...otherVoters(state), ...listed])];
+  const missing = awaited.filter((id) => !atTermZero.has(id));
+  if (isFounder) {
     const isUnused = (peer: Peer): boolean => peer.term === 0 || atTermZero.has(peer.id);
     if (missing.length === 0 && peers.every(isUnused)) return { type: 'takePart' };
     // The nodes were stopped during their first election: some have voted, but no log has an entry.
-    if (silentVoters(state, peers).length === 0 && peers.every((peer) => peer.lastIndex === 0)) {
+    const haveAllAnswered = awaited.every((id) => peers.some((peer) => peer.id === id));
+    if (haveAllAnswered && peers.every((peer) => peer.lastIndex === 0)) {
       return { type: 'markLost', position: { term: newestTerm(state, peers) + 1, index: 0 } };
     }
   }
