@@ -87,7 +87,8 @@ export function identify(store: RoomStore, name: string): IdentifiedStore {
     // No entry of a history is written before its name.
     if (write.hardState === null && text === saved) return write;
     saved = text;
-    return { ...write, hardState: { currentTerm: hardState.currentTerm, votedFor: text } };
+    const { currentTerm, isCopy } = hardState;
+    return { ...write, hardState: { currentTerm, votedFor: text, ...(isCopy && { isCopy }) } };
   };
 
   const lastWrite$ = new Subject<Write>();

@@ -21,6 +21,9 @@ export const tickMs = 1000;
 /** A member that is silent for more ticks is offline, and a learner takes its vote. */
 export const offlineTicks = 3;
 
+/** A founder looks for the room for this many ticks. The first may end just after it connects. */
+export const foundingTicks = 2;
+
 /** In an idle room, a member repeats its announcement after this many ticks. */
 export const idleTicks = 20;
 

@@ -12,6 +12,7 @@ import type { Observable, SchedulerLike } from 'rxjs';
 import {
   auditTime,
   distinctUntilChanged,
+  EMPTY,
   filter,
   ignoreElements,
   map,
@@ -42,8 +43,8 @@ import { onEach } from '../replica/duties/duty.js';
 import type { OwnView } from '../replica/duties/own-view.js';
 import type { Reporting } from './applied.js';
 import { ReportingMachine } from './applied.js';
+import { foundRoom } from './founding.js';
 import type { IdentifiedStore, Identity } from './identity.js';
-import { randomId } from './identity.js';
 import { idleClock } from './idle-clock.js';
 import { logBytes, maxMembers, tickMs } from './limits.js';
 import { isSettled, manageMembers } from './membership.js';
@@ -93,18 +94,16 @@ export class RunningMember<State, Command, Result> {
     private readonly link: Link,
     private readonly onError: (error: unknown) => void,
   ) {
-    const { name, scheduler, create = false, version = 1 } = settings;
+    const { name, scheduler, version = 1 } = settings;
     const { identity, store } = identified;
     const { id } = (this.identity = identity);
-    const isFounder = create && identity.history === null;
-    if (isFounder) identity.history = randomId();
     this.program = { version, initial: fingerprintOf(settings.initialState) };
     this.presence = new Presence(name, identity, () => this.announcement());
     const options: Parameters<typeof startCustomReplica<State, Command, Result>>[0] = {
       ...settings,
       id,
       store,
-      initialVoters: isFounder ? [id] : [],
+      initialVoters: [],
       snapshotEvery: settings.snapshotEvery ?? { entries: 1000, bytes: logBytes },
       clock: settings.clock ?? idleClock(() => this.isIdle, scheduler),
       network: networkOnChannels(
@@ -127,7 +126,7 @@ export class RunningMember<State, Command, Result> {
       },
     };
     this.replica = startCustomReplica(options, ReportingMachine);
-    this.replica.status$.subscribe({ error: onError });
+    this.replica.status$.subscribe({ error: (error: unknown) => onError(inRoomWords(error)) });
   }
 
   /** The founder has a vote, whatever its option says. */
@@ -149,6 +148,10 @@ export class RunningMember<State, Command, Result> {
     this.isLeaving = isLeaving;
     this.presence.announce();
     this.presence.changed$.next();
+  }
+
+  private get isFounding(): boolean {
+    return this.settings.create === true && this.identity.history === null;
   }
 
   /** A leader that gets no answers must go on counting heartbeats, to step down in time. */
@@ -186,6 +189,7 @@ export class RunningMember<State, Command, Result> {
       onEach(news$, () => presence.announce()),
       onEach(loaded$, () => this.onView(this.view)),
       manageMembers(node, presence, program),
+      this.isFounding ? foundRoom(node, presence, this.identity) : EMPTY,
     );
   }
 
@@ -202,6 +206,7 @@ export class RunningMember<State, Command, Result> {
       appliedIndex: isLeader || this.settings.mayVote !== false ? current.appliedIndex : 0,
       ...(!this.mayVote && { mayVote: false }),
       ...(this.identity.hasLeft && { hasLeft: true }),
+      ...(this.isFounding && { isFounding: true }),
       lastPosition: { ...this.node.lastPosition() },
       members: isLeader && isSettled(config$.value) ? uniqueNodes(current.config) : null,
     };
@@ -248,4 +253,11 @@ export class RunningMember<State, Command, Result> {
     this.warnings.add(text);
     this.node.machine.warn(`room ${JSON.stringify(this.settings.name)}: ${text}`);
   }
+}
+
+/** The core names steps that only the operator of a cluster can take. */
+function inRoomWords(error: unknown): unknown {
+  if (!(error instanceof ConfigError) || error.field !== 'recovered') return error;
+  const text = 'it is a copy, which may be out of date: open the room with an empty store';
+  return new ConfigError('store', text);
 }

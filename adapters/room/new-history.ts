@@ -61,7 +61,8 @@ function takeOver({ id, tracker, lastPosition }: NodeView): AppendEntriesCall<ne
   ]);
   return {
     type: 'appendEntriesCall',
-    from: 'new history',
+    // It may become the saved vote, in which a space separates the fields.
+    from: '(alone)',
     term,
     round: 1,
     commitIndex: 0,

@@ -19,7 +19,10 @@ export interface RoomOptions<State, Command, Result, About = undefined> extends 
   readonly name: string;
   /** A channel to all members: `webSocketChannel`, `broadcastChannel` or `subjectChannel`. */
   readonly channels: Observable<PeerChannel>;
-  /** Founds the room if the store is empty. Set it for one member only. Default false. */
+  /**
+   * Founds the room if the store is empty, and no member is online. The page looks for members for
+   * up to two seconds after it has reached the relay, and joins if it finds one. Default false.
+   */
   readonly create?: boolean | undefined;
   /**
    * False: this member joins as a learner, and never gets a vote, so its absence never stops the
@@ -72,6 +75,11 @@ export interface RoomStatus<About = undefined> {
    * `waiting`: the room has no leader, because it elects one or lacks a majority.
    */
   readonly phase: 'joining' | 'ready' | 'waiting';
+  /**
+   * The phase is `ready`, this member's store works, and it votes, unless it has `mayVote: false`
+   * or five others vote.
+   */
+  readonly isReady: boolean;
   readonly role: Role;
   readonly leaderId: NodeId | null;
   /** The offline voters, if they leave no majority. Empty for the first three seconds. */

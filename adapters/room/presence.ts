@@ -38,6 +38,8 @@ const announcementSchema = v.looseObject({
   mayVote: v.optional(v.boolean()),
   /** It has left, and so is no rival: it changes sides by itself. */
   hasLeft: v.optional(v.boolean()),
+  /** It has `create` and an empty store, and still looks for the room. */
+  isFounding: v.optional(v.boolean()),
   lastPosition: v.looseObject({ term: v.number(), index: v.number() }),
   /** The newest version of its reducer, and the fingerprint of its `initialState`. */
   version: v.number(),
@@ -117,7 +119,20 @@ export class Presence {
 
   /** After a restart of the relay, the other members also need time to connect again. */
   get isConnectionSettled(): boolean {
-    return this.connectedAt !== null && this.ticks - this.connectedAt >= offlineTicks;
+    return this.isConnectedFor(offlineTicks);
+  }
+
+  isConnectedFor(ticks: number): boolean {
+    return this.connectedAt !== null && this.ticks - this.connectedAt >= ticks;
+  }
+
+  /** An online page belongs to a room, or is about to found one and has the lower id. */
+  get seesRoom(): boolean {
+    return [...this.peers].some(([id, peer]) => {
+      const { hasLeft, isFounding } = peer.announcement;
+      const hasRoom = peer.history === null ? isFounding && id < this.identity.id : !hasLeft;
+      return hasRoom && this.isRecent(peer);
+    });
   }
 
   /** A member that has left has no rival in a history that continues its own. */

@@ -6,6 +6,7 @@ import { hasQuorum } from '../../lib/quorum.js';
 import type { OwnView } from '../replica/duties/own-view.js';
 import type { Identity } from './identity.js';
 import { areRelated } from './identity.js';
+import { maxVoters } from './limits.js';
 import type { Member, RoomStatus } from './options.js';
 import type { Presence } from './presence.js';
 
@@ -45,8 +46,10 @@ export function viewOf(
   const isOutside = othersIfOutside !== null || isReturning;
   const isInside = replicated.notes.has(id) && isMember(config, id) && !isOutside;
   const isWaiting = leaders.length === 0 && members.length > 0 && !isReturning;
-  const isReady = isInside && leaderId !== null;
-  const phase = isReady ? 'ready' : isInside || isWaiting ? 'waiting' : 'joining';
+  const isServed = isInside && leaderId !== null;
+  const phase = isServed ? 'ready' : isInside || isWaiting ? 'waiting' : 'joining';
+  const mayVote = online.get(id)?.mayVote !== false;
+  const awaitsVote = mayVote && !settled.voters.includes(id) && settled.voters.length < maxVoters;
   // These know the later changes of the voters.
   const newer = [...online].filter(
     ([, each]) => comparePositions(each.lastPosition, lastPosition()) > 0,
@@ -60,10 +63,11 @@ export function viewOf(
   const canContinueAlone =
     lacksMajority &&
     presence.isConnectionSettled &&
-    online.get(id)?.mayVote !== false &&
+    mayVote &&
     newer.every(([, each]) => each.mayVote === false);
   const status: RoomView['status'] = {
     phase,
+    isReady: isServed && tracker.current.isReady && !awaitsVote,
     role,
     leaderId,
     waitingFor,

@@ -1,5 +1,5 @@
 /** Rooms whose pages run different releases. */
-import { firstValueFrom, Subject, Subscription } from 'rxjs';
+import { filter, firstValueFrom, Subject, Subscription } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import type * as Channels from '../../adapters/network/channel/channel-network.js';
@@ -14,17 +14,25 @@ type Options = Partial<Rooms.RoomOptions<number, number, number, string>>;
 
 function newRoom() {
   const relay$ = new Subject<string>();
-  return async (version: Version, about: string, options: Options = {}) => {
+  return async (
+    version: Version,
+    about: string,
+    options: Options = {},
+    link = { isCut: false },
+  ) => {
     const { room } = await version.import<typeof Rooms>('rxraft/room');
     const { subjectChannel } = await version.import<typeof Channels>('rxraft/network/channel');
     const { memoryStore } = await version.import<typeof Memory>('rxraft/storage/memory');
+    const link$ = Object.assign(relay$.pipe(filter(() => !link.isCut)), {
+      next: (text: string) => link.isCut || relay$.next(text),
+    });
     const tab = new Subscription();
     onTestFinished(() => tab.unsubscribe());
     const game = await new Promise<Game>((next, error) => {
       const room$ = room({
         name: 'game',
         about,
-        channels: subjectChannel(relay$),
+        channels: subjectChannel(link$),
         store: () => memoryStore(),
         reducer: (sum: number, by: number) => ({ state: sum + by, result: sum + by }),
         initialState: 0,
@@ -51,11 +59,23 @@ describe('beside pages of the baseline', () => {
     await host.dispatch(1);
     const { game: guest } = await enter(current, 'b', { mayVote: false });
     expect(await guest.dispatch(2)).toBe(3);
-    const { game: rival } = await enter(current, 'c', { create: true });
+    const link = { isCut: true };
+    const { game: rival } = await enter(current, 'c', { create: true }, link);
     await rival.dispatch(100);
+    link.isCut = false;
     await rival.rejoin();
     expect(await rival.dispatch(4)).toBe(7);
     await expect.poll(() => membersOf(host), { timeout: 30_000 }).toBe('AbC');
+  });
+
+  it('a page with create joins their room, and votes', async () => {
+    const enter = newRoom();
+    const { game: host } = await enter(baseline, 'a', { create: true });
+    await host.dispatch(1);
+    const { game } = await enter(current, 'b', { create: true });
+    expect(await game.dispatch(2)).toBe(3);
+    await expect.poll(() => firstValueFrom(game.status$)).toMatchObject({ isReady: true });
+    await expect.poll(() => membersOf(host)).toBe('AB');
   });
 
   it('older pages stay online in an idle room, and elect a leader when it goes', async () => {

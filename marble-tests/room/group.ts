@@ -33,6 +33,7 @@ export const sums = {
 };
 
 type Sums = Room<number, number, number, string>;
+type Flag = 'isReady' | 'hasRival' | 'isConnected' | 'canContinueAlone' | 'shouldReload';
 type Options = Partial<RoomOptions<number, number, number, string>>;
 
 /** A voter is a capital, and an offline member has a question mark. */
@@ -61,12 +62,14 @@ class Group {
    * Runs a script with an action for each second. `^` subscribes, `C` does so with `create`, and
    * `!` unsubscribes. A digit is dispatched, `r` reads, `L` leaves, `A` continues alone, and `J`
    * rejoins. `w` wipes the store, `x` silently cuts the link, `X` also closes its connections, and
-   * `o` mends it. `later`: the options of each subscription after the first.
+   * `o` mends it. `F` is a `C` whose first frames come late, so that it founds a rival. `later`:
+   * the options of each subscription after the first.
    */
   readonly member = (about: string, script: string, options: Options = {}, later = options) => {
     const place = (this.count += 1);
     let disk = new MemoryDisk<Uint8Array, Uint8Array>();
     let isLinked = true;
+    let isLate = false;
     let unsubscribe = () => {};
     const isRefused$ = new BehaviorSubject(false);
     const link$ = Object.assign(
@@ -75,7 +78,12 @@ class Group {
         switchMap((isRefused) => (isRefused ? throwError(() => new Error('down')) : this.relay$)),
         filter(() => isLinked),
       ),
-      { next: (text: string) => isLinked && this.relay$.next(text) },
+      {
+        next: (text: string) => {
+          if (isLate) timer(1).subscribe(() => this.relay$.next(text));
+          else if (isLinked) this.relay$.next(text);
+        },
+      },
     );
     const link = (state: 'x' | 'X' | 'o') => () => {
       isLinked = state === 'o';
@@ -105,6 +113,11 @@ class Group {
     const actions: Record<string, () => unknown> = {
       '^': () => open(false),
       C: () => open(true),
+      F: () => {
+        isLate = true;
+        timer(1).subscribe(() => (isLate = false));
+        open(true);
+      },
       '!': () => unsubscribe(),
       r: () => call$.next(current().read((sum) => sum)),
       L: () => call$.next(current().leave()),
@@ -125,8 +138,7 @@ class Group {
     const status$ = part((each) => each.status$);
     const changes = <T>(source$: Observable<T>) =>
       source$.pipe(sample(timer(998, 1000)), distinctUntilChanged());
-    const flag = (name: 'hasRival' | 'isConnected' | 'canContinueAlone' | 'shouldReload') =>
-      changes(status$.pipe(map((status) => String(status[name])[0])));
+    const flag = (name: Flag) => changes(status$.pipe(map((status) => String(status[name])[0])));
     return {
       current,
       part,
@@ -139,6 +151,7 @@ class Group {
       phase$: changes(status$.pipe(map(({ phase }) => phase[0]))),
       role$: changes(status$.pipe(map(({ role }) => role[0]))),
       waitingFor$: changes(status$.pipe(map(({ waitingFor }) => spell(waitingFor)))),
+      isReady$: flag('isReady'),
       hasRival$: flag('hasRival'),
       isConnected$: flag('isConnected'),
       canContinueAlone$: flag('canContinueAlone'),

@@ -97,7 +97,7 @@ describe('joining', () => {
     story(
       ({ member, shows }) => {
         const a = member('a', 'C1-r-----');
-        const b = member('b', '--C2!----');
+        const b = member('b', '--F2!----');
         shows(a.answer$, '     -1-1-----');
         shows(b.answer$, '     ---2-----');
         shows(a.members$, '    A--------');

@@ -46,7 +46,7 @@ describe('rejoin', () => {
     'lets only one give up its data, if both call it at once',
     story(({ member, shows }) => {
       const a = member('a', 'C1xJo-----------r');
-      const b = member('b', 'C2xJo-----------r');
+      const b = member('b', 'F2xJo-----------r');
       shows(a.answer$, '     -1-----------n--1', { n: 'NotApplied' });
       shows(b.answer$, '     -2-----------d--1');
     }, rivals('ab')),
@@ -84,7 +84,7 @@ describe('rejoin', () => {
     'sends a dispatch$ of before to the new room',
     story(({ member, shows }) => {
       member('a', '          C1--');
-      const b = member('b', 'C-J-');
+      const b = member('b', 'F-J-');
       const later$ = timer(1000).pipe(
         map(() => b.current().dispatch$(5)),
         switchMap((add$) => timer(2000).pipe(switchMap(() => add$))),
@@ -96,7 +96,7 @@ describe('rejoin', () => {
   it(
     'asks again in an idle room, if the first request is lost',
     story(({ member, shows }) => {
-      member('a', '          -C1---------');
+      member('a', '          -F1---------');
       const b = member('b', 'C-------xJo-');
       member('c', '          ^-----------', { mayVote: false });
       shows(b.answer$, '     ----------d-');
@@ -107,7 +107,7 @@ describe('rejoin', () => {
     'is no rival for the other side from then on',
     story(({ member, shows }) => {
       const a = member('a', 'C---');
-      member('b', '          C-J-');
+      member('b', '          F-J-');
       shows(a.hasRival$, '   t-f-');
     }, rivals('ab')),
   );
@@ -116,7 +116,7 @@ describe('rejoin', () => {
     'founds nothing at a reload, and says so if the other side goes meanwhile',
     story(({ member, shows }) => {
       const a = member('a', 'C1---------------^-');
-      const b = member('b', 'C2J----------!C----');
+      const b = member('b', 'F2J----------!C----');
       // The first frame for the newcomer is the last one of that leader.
       let id: string | undefined;
       b.part(({ status$ }) => status$).subscribe(() => {
@@ -135,7 +135,7 @@ describe('rejoin', () => {
   ])('keeps the data if the rival has %s', (_, options, shouldReload) =>
     story(({ member, shows }) => {
       member('a', '          C-------------', options);
-      const b = member('b', 'C2J----------r');
+      const b = member('b', 'F2J----------r');
       shows(b.answer$, '     -2----------n2', { n: 'NotApplied' });
       shows(b.shouldReload$, shouldReload);
     }, rivals('ab'))(),
@@ -145,7 +145,7 @@ describe('rejoin', () => {
     "is refused on a store that can't be erased",
     story(({ member, shows }) => {
       member('a', '          C1--');
-      const b = member('b', 'C2Jr', { store: () => withoutErase() });
+      const b = member('b', 'F2Jr', { store: () => withoutErase() });
       shows(b.answer$, '     -2n2', { n: 'NotApplied' });
     }, rivals('ab')),
   );

@@ -130,7 +130,7 @@ describe('on fake timers', () => {
 
   it('retry opens the room again after its channel has failed', async () => {
     const disk = newDisk();
-    const channels = timer(500).pipe(mergeMap(() => throwError(() => new Error('no relay'))));
+    const channels = timer(2500).pipe(mergeMap(() => throwError(() => new Error('no relay'))));
     const sum$ = found({ channels, store: () => memoryStore(disk) }).pipe(
       retry(),
       switchMap(({ state$, dispatch$ }) => merge(state$.pipe(ignoreElements()), dispatch$(1))),
@@ -192,6 +192,7 @@ describe('on fake timers', () => {
       .pipe(switchMap(({ members$ }) => members$))
       .subscribe((each) => (members = each));
     onTestFinished(() => host.unsubscribe());
+    await pass(2000);
     for (const nickname of ['Zoë ]:1\n🎲', 'x'.repeat(900)]) {
       const about = { nickname, since: new Date(7) };
       const guest$ = found({ channels, about, create: false, store: memoryStore(disk) });
@@ -261,6 +262,7 @@ describe('on fake timers', () => {
       .pipe(switchMap(({ members$ }) => members$))
       .subscribe((each) => (members = each));
     onTestFinished(() => host.unsubscribe());
+    await pass(2000);
     const valid = {
       type: 'announcement',
       cluster: 'sums',

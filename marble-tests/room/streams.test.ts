@@ -63,7 +63,7 @@ describe('applied$', () => {
     story(
       ({ member, shows }) => {
         member('a', '          C1--3');
-        const b = member('b', 'C2J--');
+        const b = member('b', 'F2J--');
         const applied$ = spelled(b.part((each) => each.applied$));
         shows(applied$, '      -pq-s-', { p: '2>2', q: '=1', s: '3>4' });
       },
@@ -83,7 +83,7 @@ describe('applied$ on fake timers', () => {
       .pipe(switchMap((each) => (game = each).applied$))
       .subscribe((each) => seen.push(each));
     onTestFinished(() => tab.unsubscribe());
-    await pass(1000);
+    await pass(3000);
     return { game, seen, tab };
   };
 
@@ -125,7 +125,11 @@ describe('applied$ on fake timers', () => {
 
   it('rejoin keeps the connection and the store, and none of the old marks', async () => {
     const relay$ = new Subject<string>();
-    const connect = vi.fn(() => relay$);
+    let isCut = true;
+    const link$ = Object.assign(relay$.pipe(filter(() => !isCut)), {
+      next: (text: string) => isCut || relay$.next(text),
+    });
+    const connect = vi.fn(() => link$);
     const options = { create: true, onWarning: () => undefined };
     const host = await enter({ ...options, channels: subjectChannel(relay$) });
     await settle(host.game.dispatch(1));
@@ -133,6 +137,7 @@ describe('applied$ on fake timers', () => {
     const store = memoryStore(disk);
     const close = vi.spyOn(store, 'close');
     const { game, tab } = await enter({ ...options, channels: subjectChannel(connect), store });
+    isCut = false;
     const note = vi.spyOn(store.marks ?? { note() {} }, 'note');
     const erase = vi.spyOn(disk, 'erase');
     erase.mockImplementationOnce((hardState) => {
@@ -206,7 +211,7 @@ describe('action$', () => {
     story(
       ({ member, shows }) => {
         member('a', '          C--');
-        const b = member('b', 'C-J');
+        const b = member('b', 'F-J');
         const role$ = b.part(({ action$ }) => action$).pipe(selectRole());
         shows(role$, '         l-f', { f: 'follower', l: 'leader' });
       },

@@ -12,7 +12,10 @@ import type { MemberLimits } from './member-limits.js';
 
 export interface OwnView<S = unknown> extends NodeView<S> {
   readonly log: NodeView['log'] &
-    Pick<StateMachine<unknown, never, unknown>, 'changeConfig' | 'transferLeadership'>;
+    Pick<
+      StateMachine<unknown, never, unknown>,
+      'createCluster' | 'changeConfig' | 'transferLeadership'
+    >;
   readonly machine: Machine;
   readonly initialVoters: readonly NodeId[];
   readonly connect: Connect;
