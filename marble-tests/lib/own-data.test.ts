@@ -79,6 +79,18 @@ describe('a new cluster', () => {
     expect([leaders(plain), leaders(cluster)]).toEqual([['a'], ['b']]);
   });
 
+  it('then counts no pre-vote of a node that has saved nothing', () => {
+    const cluster = running();
+    cluster.crash('a');
+    timeOut(cluster, 'b');
+    const round = cluster.node('b')['state'].preVoteRound;
+    const roleAfter = (term: number) => {
+      cluster.handle('b', received({ type: 'preVoteReply', from: 'c', term, round }));
+      return cluster.node('b').role;
+    };
+    expect([roleAfter(0), roleAfter(1)]).toEqual(['follower', 'candidate']);
+  });
+
   it('collects pre-votes and votes over several timeouts if messages are lost', () => {
     const cluster = stored();
     for (const voter of ['b', 'c', 'b']) cluster.campaign('a', voter);
