@@ -164,6 +164,12 @@ export const inlineSnapshots: SnapshotStore<Uint8Array> = {
   },
 };
 
+/** The first piece of a snapshot of `inlineSnapshots`. Throws a RangeError if it has none. */
+export function firstInlinePiece(snapshot: Uint8Array): Uint8Array {
+  const view = new DataView(snapshot.buffer, snapshot.byteOffset, snapshot.byteLength);
+  return snapshot.subarray(lengthBytes, lengthBytes + view.getUint32(0));
+}
+
 function pieceCount(snapshot: Uint8Array): number {
   const view = new DataView(snapshot.buffer, snapshot.byteOffset, snapshot.byteLength);
   let count = 0;

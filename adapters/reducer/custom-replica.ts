@@ -5,7 +5,6 @@
  */
 import { ConfigError } from '../../lib/config.js';
 import { clientExtensions } from '../replica/extensions.js';
-import { startPolicyOf } from '../replica/start/custom-policy.js';
 import type { Returning } from '../state-machine/options.js';
 import type { CustomReplica, CustomReplicaOptions } from './options.js';
 import { startCustomReplica } from './start-custom.js';
@@ -67,8 +66,7 @@ export function customReplica<
   if (options.streams !== undefined && !('accepted$' in Object(options.streams))) {
     throw new ConfigError('streams', 'it must be network.streams of a channelNetwork');
   }
-  const startPolicy = startPolicyOf(options.startRules);
-  const all = { ...options, startPolicy, extensions: clientExtensions };
+  const all = { ...options, extensions: clientExtensions };
   return withStreams((Kind, onStarted) =>
     startCustomReplica<State, Command, Result | Returned['result']>(all, Kind, onStarted),
   );

@@ -155,16 +155,6 @@ export interface CustomReplicaOptions<State, Command, Result>
    * those operators, also around one that filters or encrypts. Default: the `streams` of `network`.
    */
   readonly streams?: PeerStreams | undefined;
-  /**
-   * Set on all nodes, it lets a node whose store was lost return with its id: it votes only when it
-   * has the data of the others. The old process must have ended. A new cluster then begins when all
-   * its nodes run. It needs `connect` or a `channelNetwork`, and a store with `lostMark`, and does
-   * not run in a marble diagram. `contacts`: members that are not among `initialVoters`.
-   *
-   * By default, a majority can begin a cluster, and the protection is partial: if a node has seen a
-   * member with data, it counts the vote of that member's empty store only together with the votes
-   * of all other voters that it has seen. It warns of other votes of empty stores. With `false`
-   * there is no protection and no such warning, for programs that never reuse an id.
-   */
+  /** Has no effect: a node whose store is empty or a copy always rejoins by itself. */
   readonly startRules?: boolean | { readonly contacts: readonly NodeId[] };
 }

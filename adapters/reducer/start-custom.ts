@@ -19,8 +19,8 @@ import { ofType } from '../../lib/selectors.js';
 
 /** Throws a ConfigError. */
 export function startCustomReplica<State, Command, Result>(
-  options: Omit<CustomReplicaOptions<State, Command, Result>, 'startRules'> &
-    Pick<CustomNodeOptions, 'startPolicy' | 'steering' | 'extensions'>,
+  options: CustomReplicaOptions<State, Command, Result> &
+    Pick<CustomNodeOptions, 'steering' | 'extensions'>,
   Kind?: typeof ReducerMachine,
   onStarted?: (started: StartedNode) => void,
 ): Omit<CustomReplica<State, Command, Result>, StreamName> {
@@ -44,7 +44,7 @@ export function startCustomReplica<State, Command, Result>(
   });
   onStarted?.(started);
   // A spread would read `state` once, instead of copying its getter.
-  return Object.assign(replicaOn(started, machine), { requests: started.requests });
+  return Object.assign(replicaOn(started, machine), { requests: started.node });
 }
 
 /** Closes a store with the data of a `stateMachine` or a `replica()`, and throws a ConfigError. */
@@ -66,11 +66,12 @@ function faultsOf({ id, action$, tracker }: NodeView): Observable<string> {
     map(
       ({ from }) =>
         `acknowledged commands may be lost: ${from} is a second leader, or lacks entries ` +
-        `that ${id} has committed. Never reuse an id with an empty or older store`,
+        `that ${id} has committed. A store may have been rolled back`,
     ),
   );
   const outside$ = tracker.isOutside$.pipe(
-    filter(Boolean),
+    // The clock reports a node that has never had a log.
+    filter((isOutside) => isOutside && tracker.current.config.voters.length > 0),
     map(() => `${id} ${notMemberNotice}`),
   );
   return merge(contradiction$, outside$);

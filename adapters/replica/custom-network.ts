@@ -1,6 +1,6 @@
 /** What a node adds to the network of the user. */
 import type { MonoTypeOperatorFunction, SchedulerLike } from 'rxjs';
-import { defer, filter, NEVER, Subscription } from 'rxjs';
+import { defer, filter, Subscription } from 'rxjs';
 import { positionedEntries } from '../../lib/entries.js';
 import type { NetworkInput } from '../../lib/input.js';
 import { hasInputShape } from '../../lib/shapes.js';
@@ -22,7 +22,6 @@ interface CustomNetworkOptions extends Pick<
 > {
   readonly network: ChannelNetwork<Bytes, Bytes>;
   readonly streams?: PeerStreams | undefined;
-  readonly startRules?: unknown;
 }
 
 export interface CustomNetwork extends Pick<Devices, 'network'>, Pick<NodeOptions, 'connect'> {
@@ -43,30 +42,17 @@ export function customNetwork(
   // With short batches, the first commands of a burst end early on a slow link.
   const protocol = { ...nodeProtocol(), maxFrameBytes: 64 << 10 };
   const peers = { protocol, scheduler, silenceMs: timeoutMs };
-  const untilStart = new Subscription();
   const warnOfChange = (): void =>
     warn(
       `${id} drops messages that were changed on their way, as JSON changes bytes: ` +
         'use channelNetwork, or encode them with messageCodec',
     );
   return {
-    network: (action$) =>
-      defer(() => {
-        untilStart.unsubscribe();
-        return action$.pipe(network, dropChanged(warnOfChange));
-      }),
+    network: (action$) => defer(() => action$.pipe(network, dropChanged(warnOfChange))),
     connect: streams ? (to) => connectToPeer(streams, to, peers) : options.connect,
-    serve: (answer) => {
-      if (streams === undefined) return Subscription.EMPTY;
-      const served = streams.accepted$.subscribe((stream) => servePeer(stream, answer, peers));
-      served.add(untilStart);
-      // The start rules ask other nodes before the core runs. Its messages are lost until then.
-      if (options.startRules) {
-        const error = (cause: unknown): void => warn(`${id} can't start: ${String(cause)}`);
-        untilStart.add(NEVER.pipe(network).subscribe({ error }));
-      }
-      return served;
-    },
+    serve: (answer) =>
+      streams?.accepted$.subscribe((stream) => servePeer(stream, answer, peers)) ??
+      Subscription.EMPTY,
   };
 }
 

@@ -12,6 +12,7 @@ import type { MemberLimits } from './duties/member-limits.js';
 import type { LargeData } from './large-data.js';
 import { unloader } from './operators/unloading.js';
 import { RecentCommands } from './recent-commands.js';
+import { guardReplacedStores } from './start/replaced-stores.js';
 import type { archiveDuty } from './state/committed-log.js';
 import { answersTo } from './watch.js';
 
@@ -20,6 +21,8 @@ const watches = { RecentCommands, answersTo };
 export interface Extensions {
   /** Changes the members and the leader on request. A room has `steering` instead. */
   readonly Administration?: typeof Administration;
+  /** For a node without a port that has `Administration`. A room gives each store a new id. */
+  readonly guardReplacedStores?: typeof guardReplacedStores;
   /** Answers `watch`, `subscribe` and `backup`, and keeps the last commands for them. */
   readonly watches?: typeof watches;
   /** Keeps old entries out of memory, if the store has a `reader`. The log of a room is short. */
@@ -37,4 +40,9 @@ export interface Extensions {
 }
 
 /** What each node except a member of a room offers to clients and operators. */
-export const clientExtensions: Extensions = { Administration, watches, unloader };
+export const clientExtensions: Extensions = {
+  Administration,
+  guardReplacedStores,
+  watches,
+  unloader,
+};

@@ -41,8 +41,7 @@ export interface NodeHandle {
    * ChangeRefused that says why, or with a RequestError; a retry is always safe.
    *
    * A new node must run, with `initialVoters: []` on an empty store, and the others must be able to
-   * reach it. A removed node sees `isRemoved` in `status$`, and may be stopped. A `customReplica`
-   * whose log is lost needs a new id or `startRules`: otherwise it could vote twice in a term.
+   * reach it. A removed node sees `isRemoved` in `status$`, and may be stopped.
    */
   readonly changeVoters: (voters: readonly NodeId[]) => Promise<void>;
   /**

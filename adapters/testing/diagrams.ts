@@ -25,9 +25,9 @@ interface Frame {
  * - `clock()`, `turnScheduler`, the channels and `customReplica` use virtual time without any
  *   option. Start a `customReplica` within the diagram, because it keeps the kind of time in which
  *   it was started. Real sockets and disks don't answer, and their clients keep real time.
- * - No promise settles. If a task, the work of a recipe, or the option `store` or `startRules`
- *   gives a promise, a warning names it, and so does the error of a failed `diagram`. Promises
- *   within your own streams get no warning.
+ * - No promise settles. If a task, the work of a recipe, or the option `store` gives a promise, a
+ *   warning names it, and so does the error of a failed `diagram`. Promises within your own streams
+ *   get no warning.
  * - Nodes run for 75 virtual seconds after the last event of the test. A stream that goes on
  *   longer, such as an `interval`, fails with a RangeError: end its subscription with `!`. Timers
  *   that still repeat after four virtual hours fail in the same way.

@@ -141,7 +141,7 @@ describe.each(Object.entries(arounds))('with %s around it', (_, around) => {
 });
 
 describe('a follower of customReplica on a channelNetwork', () => {
-  async function follower(around: Around, { hasStreams = false, startRules = false } = {}) {
+  async function follower(around: Around, { hasStreams = false } = {}) {
     const relay = new VirtualRelay();
     const { time: scheduler, settle } = relay;
     const codecs = { commands: byteCodec, snapshots: byteCodec };
@@ -150,7 +150,6 @@ describe('a follower of customReplica on a channelNetwork', () => {
       const network = channelNetwork({ cluster: 'c', id, channels, scheduler, ...codecs });
       const node = customReplica({
         ...counter,
-        ...(startRules && { startRules }),
         id,
         initialVoters,
         scheduler,
@@ -176,7 +175,6 @@ describe('a follower of customReplica on a channelNetwork', () => {
     ['a tap', 1, { hasStreams: true }],
     ['a defer', 1, { hasStreams: true }],
     ['a copying map', 1, { hasStreams: true }],
-    ['a tap', 1, { hasStreams: true, startRules: true }],
   ] as const)(
     'with %s around it gets %s for a command, with %o',
     async (name, outcome, options) => {

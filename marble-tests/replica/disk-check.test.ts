@@ -5,7 +5,6 @@ import { inlineSnapshots } from '../../adapters/codec/snapshot-store.js';
 import type { DiskCheckOptions } from '../../adapters/replica/start/disk-check.js';
 import { DiskCheck } from '../../adapters/replica/start/disk-check.js';
 import type { StartStore } from '../../adapters/replica/start/start-store.js';
-import { viewsOf } from '../../adapters/replica/start/start-store.js';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
 import { reply } from '../../adapters/testing/alphabet.js';
 import { clusterOf, toDemoted } from '../../lib/cluster-config.js';
@@ -16,13 +15,26 @@ const startOfC = { id: 'c', address: 'c:1', run: 1, generation: 6000 };
 /** It has a snapshot up to index 1, and lacks the entries up to 9. */
 let store: StartStore<Uint8Array>;
 
+function storeOn(disk: MemoryDisk<Uint8Array, Uint8Array>, marks = {}): StartStore<Uint8Array> {
+  const opened = memoryStore(disk);
+  return {
+    ...opened,
+    recovered: { ...opened.recovered, ...marks },
+    snapshots: inlineSnapshots,
+    isOutdated: false,
+    setLostPosition: async () => undefined,
+    peerLogs: new Map(),
+    savePeerLogs: () => undefined,
+  };
+}
+
 beforeEach(() => {
   vi.useFakeTimers();
   const disk = new MemoryDisk<Uint8Array, Uint8Array>();
   const snapshot = { position: { term: 1, index: 1 }, config, data: new Uint8Array() };
   disk.write({ type: 'persist', sequence: 1, hardState: null, entries: null, snapshot });
-  disk.lostMark = { term: 1, index: 9 };
-  store = viewsOf({ ...memoryStore(disk), snapshots: inlineSnapshots })();
+  const lostPosition = { term: 1, index: 9 };
+  store = storeOn(disk, { currentTerm: 1, lostPosition });
 });
 afterEach(() => vi.useRealTimers());
 
@@ -118,8 +130,7 @@ describe('a node whose questions get no answer', () => {
     ['waits longer in each round if its disk is empty', true, [2000, 4000, 6000, 8000, 8000]],
     ['starts after one short wait if its disk is intact', false, [500]],
   ])('%s', async (_, isEmpty, expected) => {
-    const empty = { ...memoryStore<Uint8Array, Uint8Array>(), snapshots: inlineSnapshots };
-    if (isEmpty) store = viewsOf(empty)();
+    if (isEmpty) store = storeOn(new MemoryDisk());
     const stop$ = new ReplaySubject<void>(1);
     const ask = vi.fn<DiskCheckOptions['ask']>(async () => new Error('no answer in time'));
     const started = start({ ask, stop$ });

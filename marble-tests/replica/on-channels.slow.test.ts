@@ -215,7 +215,7 @@ it('drops messages that JSON has changed, says so once, and keeps running', asyn
   expect(await settle(c.dispatch('y'))).toBe(2);
 });
 
-it('with startRules, a node returns with an empty store', async () => {
+it('a node returns with an empty store', async () => {
   const bus$ = new Subject<string>();
   const start = (id: string) => {
     const network = channelNetwork({
@@ -224,7 +224,7 @@ it('with startRules, a node returns with an empty store', async () => {
       channels: subjectChannel(bus$),
       ...codecs,
     });
-    const options = { id, network, startRules: true, timeoutMs: 30_000 };
+    const options = { id, network, timeoutMs: 30_000 };
     const node = customReplica({ ...list, ...options, store: memoryStore() });
     onTestFinished(() => node.stop());
     return node;

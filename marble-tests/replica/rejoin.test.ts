@@ -51,7 +51,7 @@ class Leader {
     this.tracker.onAction({ type: 'roleChanged', role: 'leader', currentTerm: 2, leaderId: 'a' });
     this.tracker.onAction({ type: 'configChanged', config: abc, index: 1 });
     this.tracker.onAction({ type: 'committed', commitIndex: 10 });
-    promoteNonVoters(this.options).subscribe();
+    promoteNonVoters(this.options, true).subscribe();
   }
 
   async dispatch(item?: MemberAddress | Note): Promise<void> {

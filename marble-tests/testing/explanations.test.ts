@@ -1,12 +1,9 @@
 /** A diagram that fails says why. */
-import { EMPTY, of, Subject, throwError } from 'rxjs';
+import { EMPTY, of, throwError } from 'rxjs';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { defineApp, Refused } from '../../adapters/app/index.js';
 import { clock } from '../../adapters/clock/clock.js';
-import { valueCodec } from '../../adapters/codec/index.js';
-import { channelNetwork } from '../../adapters/network/channel/channel-network.js';
-import { subjectChannel } from '../../adapters/network/channel/subject-channel.js';
 import { memoryNetwork } from '../../adapters/network/memory-network.js';
 import { whileLeader } from '../../adapters/recipes/while-leader.js';
 import { customReplica } from '../../adapters/reducer/custom-replica.js';
@@ -53,13 +50,6 @@ describe('a promise in a diagram', () => {
     open: query(() => true),
     order: command(({ schedule }) => schedule({}, 'mail')),
   });
-  const network = channelNetwork({
-    cluster: 'sums',
-    id: 'a',
-    commands: valueCodec(),
-    snapshots: valueCodec(),
-    channels: subjectChannel(new Subject()),
-  });
   const order = () => {
     const page = new AppCluster(mailer).connect('ann');
     page.query.open().subscribe({ error: () => undefined });
@@ -69,7 +59,6 @@ describe('a promise in a diagram', () => {
   it.each([
     ['the task mail', order],
     ['whileLeader', () => whileLeader(replicaWith(), () => Promise.resolve()).subscribe()],
-    ['the option startRules', () => replicaWith({ startRules: true, network })],
     [
       'usingStore',
       () =>

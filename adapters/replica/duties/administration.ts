@@ -5,6 +5,7 @@ import type { NodeId } from '../../../lib/position.js';
 import { ChangeRefused, Refused } from '../../errors.js';
 import type { MembershipChange, NodeAnswer, NodeRequest } from '../protocol.js';
 import type { Timing } from '../timing.js';
+import { demoteEmptiedVoters } from './demotion.js';
 import { checkMembership } from './membership-check.js';
 import { MembershipChanger } from './membership.js';
 import type { OwnView } from './own-view.js';
@@ -24,7 +25,7 @@ export class Administration {
   /** `hasPort`: the other nodes answer requests, so a silent one gets no vote. */
   constructor(
     private readonly node: OwnView,
-    hasPort: boolean,
+    private readonly hasPort: boolean,
     private readonly timing: Timing,
   ) {
     const { id, tracker, log, machine, replicated, addresses, limits, scheduler } = node;
@@ -54,10 +55,14 @@ export class Administration {
     });
   }
 
-  /** Reports when this node is not a member, and on the leader promotes the non-voters. */
+  /** Reports when this node is not a member, and on the leader demotes and promotes members. */
   duty(): Observable<never> {
-    const { node, membership, timing } = this;
-    return merge(checkMembership(node), promoteNonVoters({ ...node, membership, timing }));
+    const { node, membership, timing, hasPort } = this;
+    return merge(
+      checkMembership(node),
+      demoteEmptiedVoters(node, membership, !hasPort),
+      promoteNonVoters({ ...node, membership, timing }, hasPort),
+    );
   }
 
   /** On the leader. Rejects as the state machine does. */

@@ -5,19 +5,23 @@
  * consensus adds and removes all voters of a change. The addresses of the members are logged before
  * the configuration that needs them.
  */
-import type { Observable, SchedulerLike } from 'rxjs';
+import type { Observable, ObservableInput, SchedulerLike } from 'rxjs';
 import {
   catchError,
+  defer,
   endWith,
   filter,
-  firstValueFrom,
+  finalize,
+  first,
   forkJoin,
   map,
   merge,
   NEVER,
+  of,
   ReplaySubject,
   scan,
   startWith,
+  switchMap,
   timer,
 } from 'rxjs';
 import type { ClusterConfig } from '../../../lib/cluster-config.js';
@@ -30,6 +34,7 @@ import {
   uniqueNodes,
 } from '../../../lib/cluster-config.js';
 import type { NodeId } from '../../../lib/position.js';
+import { observablePromise } from '../../clock/virtual-time.js';
 import { ChangeRefused, noMajority, NotLeader, OutcomeUnknown, Refused } from '../../errors.js';
 import type { StateMachine } from '../../state-machine/state-machine.js';
 import type { MemberAddress } from '../requests/command-log.js';
@@ -77,11 +82,11 @@ export interface MembershipOptions extends Pick<PromotionOptions, 'limits' | 'ti
 const noEligibleLeaderText =
   'all remaining voters have priority never: add a node that may lead first';
 
-type Change = (config: ClusterConfig) => Promise<void>;
+type Change = (config: ClusterConfig) => ObservableInput<unknown>;
 
 export class MembershipChanger {
   /** The name is null for an automatic change. */
-  private current: { readonly name: string | null; readonly end: Promise<void> } | null = null;
+  private current: { readonly name: string | null; readonly end$: Observable<void> } | null = null;
   private deadline = 0;
   /** Errors as soon as this node has lost its role since the change began. */
   private lost$: Observable<never> = NEVER;
@@ -112,32 +117,43 @@ export class MembershipChanger {
   /**
    * Proposes a demotion or a promotion, without retries. The change of an operator waits for it.
    * `change` returns null if there is nothing to do. Rejects unless a majority of the voters,
-   * without a demoted one, is up.
+   * without a demoted one, is up. It awaits no promise, so it also runs in a marble diagram.
    */
   changeAutomatically(change: (config: ClusterConfig) => ClusterConfig | null): Promise<void> {
-    return this.runExclusively(null, async (config) => {
+    return this.runExclusively(null, (config) => {
       const next = change(config);
-      if (next === null) return;
-      await this.checkMajority(next.voters, config);
-      await this.options.stateMachine.changeConfig(next);
-      await this.completed();
+      if (next === null) return of(null);
+      return defer(() => this.checkMajority(next.voters, config)).pipe(
+        switchMap(() => this.options.stateMachine.changeConfig(next)),
+        switchMap(() => this.completed()),
+      );
     });
   }
 
-  private async runExclusively(name: string | null, change: Change): Promise<void> {
-    while (this.current?.name === null) await this.current.end.catch(() => undefined);
-    if (this.current?.name === name) return this.current.end;
-    if (this.current !== null) throw inProgress(this.current.name);
-    const end = this.run(change);
-    this.current = { name, end };
-    try {
-      await end;
-    } finally {
-      this.current = null;
+  private runExclusively(name: string | null, change: Change): Promise<void> {
+    const { current } = this;
+    if (current?.name === null) {
+      const next$ = current.end$.pipe(
+        catchError(() => of(null)),
+        switchMap(() => this.runExclusively(name, change)),
+      );
+      return observablePromise(next$);
     }
+    if (current?.name === name) return observablePromise(current.end$);
+    if (current !== null) {
+      const refusal = inProgress(current.name);
+      return observablePromise(defer(() => raise(refusal)));
+    }
+    const end$ = new ReplaySubject<void>(1);
+    this.current = { name, end$ };
+    // It subscribes first, so the next change finds no current one.
+    const release = (): void => void (this.current = null);
+    end$.subscribe({ next: release, error: release });
+    this.run(change).subscribe(end$);
+    return observablePromise(end$);
   }
 
-  private async run(change: Change): Promise<void> {
+  private run(change: Change): Observable<void> {
     const { id, leader$, timing } = this.options;
     const { timeoutMs = timing?.scaled(8000) ?? 8000 } = this.options;
     this.deadline = performance.now() + timeoutMs;
@@ -151,12 +167,11 @@ export class MembershipChanger {
         map((leader) => raise(new NotLeader(leader))),
       )
       .subscribe(lost$);
-    try {
-      const { config } = await this.settled(inProgress('an earlier change'));
-      await change(config);
-    } finally {
-      watch.unsubscribe();
-    }
+    return defer(() => this.settled(inProgress('an earlier change'))).pipe(
+      switchMap(({ config }) => change(config)),
+      map(() => undefined),
+      finalize(() => watch.unsubscribe()),
+    );
   }
 
   private async add(id: NodeId, address: string, config: ClusterConfig): Promise<void> {
@@ -265,7 +280,7 @@ export class MembershipChanger {
    * A majority of the new voters must be up, or the change could never be completed. `known`: a
    * node that has just answered.
    */
-  private async checkMajority(
+  private checkMajority(
     voters: readonly NodeId[],
     config: ClusterConfig,
     known?: NodeId,
@@ -277,16 +292,17 @@ export class MembershipChanger {
       startWith(id, known),
       scan((left, from) => left.filter((each) => each !== from), voters),
       filter((left) => (silent = left).length < voters.length / 2),
+      map(() => undefined),
     );
     // If the leader is the only voter, a read sends no heartbeat: wait for the next regular one.
     const isAlone = config.voters.length === 1;
     const late$ = timer(isAlone ? 4 * idleTimeoutMs : idleTimeoutMs, this.options.scheduler).pipe(
-      map(() => null),
+      map(() => raise(noMajority(voters, silent))),
     );
     const enough = this.whileLeading(merge(enough$, late$));
     // A read sends a heartbeat now instead of at the next interval.
     stateMachine.read().catch(() => undefined);
-    if ((await enough) === null) throw noMajority(voters, silent);
+    return enough;
   }
 
   /** Logs the addresses of all members and of a new one, and removes those of former members. */
@@ -329,7 +345,7 @@ export class MembershipChanger {
 
   /** The first value, while this node leads. */
   private whileLeading<T>(value$: Observable<T>): Promise<T> {
-    return firstValueFrom(merge(this.lost$, value$));
+    return observablePromise(merge(this.lost$, value$).pipe(first()));
   }
 
   /** The current configuration when it is committed and no change is in progress. */
@@ -351,11 +367,11 @@ export class MembershipChanger {
    * Waits as `settled` does, for a change that is in the log. Rejects with OutcomeUnknown if the
    * leadership ends, because the next leader may complete the change.
    */
-  private async completed(): Promise<void> {
+  private completed(): Promise<unknown> {
     const lost = new OutcomeUnknown('the leadership ended before the change was complete');
     const { lost$ } = this;
     this.lost$ = lost$.pipe(catchError(() => raise(lost)));
-    await this.settled();
+    return this.settled();
   }
 }
 

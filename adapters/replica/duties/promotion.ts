@@ -46,11 +46,14 @@ export function readinessOf(id: NodeId, options: PromotionOptions): Observable<R
     }),
     repeat({ delay: () => timer(round.pauseMs, scheduler) }),
     first((status, at) => status === null || hasApplied(status) || at + 1 === round.questions),
-    switchMap(async (status): Promise<Readiness> => {
-      if (status === null) return { type: 'silent' };
-      const text = await limits?.refusalOf(status);
-      if (text) return { type: 'tooSmall', text };
-      return { type: hasApplied(status) ? 'ready' : 'behind' };
+    switchMap((status): Observable<Readiness> => {
+      if (status === null) return of({ type: 'silent' });
+      const type = hasApplied(status) ? 'ready' : 'behind';
+      if (limits === undefined) return of({ type });
+      return defer(async (): Promise<Readiness> => {
+        const text = await limits.refusalOf(status);
+        return text ? { type: 'tooSmall', text } : { type };
+      });
     }),
   );
 }

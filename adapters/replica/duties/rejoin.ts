@@ -1,10 +1,13 @@
 /**
  * The leader's part when a member returns without its data: the member becomes a non-voter, catches
- * up, and becomes a voter again. The member's part is in `start/rules.ts`.
+ * up, and becomes a voter again. The member's part is in `start/rules.ts`. A member without a port
+ * asks for no barrier: see `demotion.ts`.
  */
 import type { Observable, ObservableInput, SchedulerLike } from 'rxjs';
 import {
   auditTime,
+  catchError,
+  defer,
   EMPTY,
   exhaustMap,
   filter,
@@ -29,9 +32,9 @@ import type { TrackedStatus } from '../status.js';
 import type { NodeAnswer, NodeRequest } from '../protocol.js';
 import {
   incarnationIn,
+  incarnationItems,
   incarnationNote,
   sameIncarnation,
-  surplusNotes,
 } from '../start/incarnations.js';
 import type { Note } from '../state/notes.js';
 import type { Connect } from '../peers.js';
@@ -106,11 +109,7 @@ export class Barriers {
     if (incarnation < newest || incarnation > stateMachine.appliedIndex) {
       throw new NotApplied(`${incarnation} is not the newest incarnation of ${id}`);
     }
-    const surplus = surplusNotes(notes(), [id, ...uniqueNodes(tracker.current.config)]);
-    const items = [
-      { note, value: `${incarnation}` },
-      ...surplus.map((each) => ({ note: each, value: null })),
-    ];
+    const items = incarnationItems(notes(), uniqueNodes(tracker.current.config), id, incarnation);
     this.proposed.set(id, incarnation);
     try {
       await Promise.all(items.map((item) => stateMachine.dispatch(item)));
@@ -122,20 +121,24 @@ export class Barriers {
 
 /**
  * While this node leads, makes each non-voter a voter once it is ready. Only a message from the
- * non-voter starts a check. Emits nothing.
+ * non-voter starts a check. Emits nothing. Without `needsAnswer`, a node that can't be asked for
+ * its status is checked only by the core.
  */
 export function promoteNonVoters(
   node: PromotionOptions & Pick<RejoinOptions, 'membership'>,
+  needsAnswer: boolean,
 ): Observable<never> {
   const { tracker, membership, scheduler } = node;
   const promote = (id: NodeId, { type }: Readiness): ObservableInput<unknown> => {
     if (type === 'tooSmall') return timer(tooSmallPauseMs, scheduler);
-    if (type !== 'ready') return EMPTY;
-    const promoted = membership.changeAutomatically((config) =>
-      config.nonVoters.includes(id) ? toJointConsensus(config, [id], []) : null,
+    if (type === 'behind' || (type === 'silent' && needsAnswer)) return EMPTY;
+    const promoted$ = defer(() =>
+      membership.changeAutomatically((config) =>
+        config.nonVoters.includes(id) ? toJointConsensus(config, [id], []) : null,
+      ),
     );
     // The next message of the non-voter starts another try.
-    return promoted.catch(() => undefined);
+    return promoted$.pipe(catchError(() => EMPTY));
   };
   const attempts$ = (id: NodeId): Observable<unknown> =>
     tracker.sender$.pipe(

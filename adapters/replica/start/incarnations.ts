@@ -1,6 +1,7 @@
-/** The notes with the newest incarnation of each id: see rule 2 in `rules.ts`. */
+/** The notes with the newest incarnation of each id: see `rules.ts` and `replaced-stores.ts`. */
 import type { LogIndex, NodeId } from '../../../lib/position.js';
 import { crc32 } from '../../codec/checksum.js';
+import type { Note } from '../state/notes.js';
 
 /** In a request for a barrier: the node has its own disk, and stays a voter. */
 export const sameIncarnation = 0;
@@ -26,11 +27,19 @@ export function isIncarnationNote(note: string): boolean {
   return note.startsWith(prefix);
 }
 
-/** The oldest notes of former members, beyond the limit. */
-export function surplusNotes(
+/** What the leader logs for a new incarnation. */
+export function incarnationItems(
   notes: ReadonlyMap<string, string>,
   members: readonly NodeId[],
-): string[] {
+  id: NodeId,
+  incarnation: number,
+): Note[] {
+  const surplus = surplusNotes(notes, [id, ...members]).map((note) => ({ note, value: null }));
+  return [{ note: incarnationNote(id), value: `${incarnation}` }, ...surplus];
+}
+
+/** The oldest notes of former members, beyond the limit. */
+function surplusNotes(notes: ReadonlyMap<string, string>, members: readonly NodeId[]): string[] {
   const needed = members.map(incarnationNote);
   return [...notes.keys()]
     .filter((note) => isIncarnationNote(note) && !needed.includes(note))

@@ -70,7 +70,9 @@ function mayHaveNotes(batch: Batch | undefined): batch is Uint8Array {
   return !isPlaceholder(batch) && mayHaveAddresses(batch);
 }
 
-function notesIn(entries: LogEntries<Batch> | null): (Note & { readonly index: LogIndex })[] {
+export function notesIn(
+  entries: LogEntries<Batch> | null,
+): (Note & { readonly index: LogIndex })[] {
   if (entries?.commands?.some(mayHaveNotes) !== true) return [];
   const notes = [];
   for (const { entry, position } of positionedEntries(entries)) {

@@ -1,5 +1,6 @@
 /**
- * Decides whether a node may take part with the disk that it has. `disk-check.ts` does the I/O.
+ * Decides whether a node with a port may take part with the disk that it has. `disk-check.ts` does
+ * the I/O. Any other node has only the rules of `lib/own-data.ts` and `replaced-stores.ts`.
  *
  * Raft is safe if each id stands for one disk that keeps its votes and its acknowledged entries.
  * Otherwise a node can help to elect a second leader in a term, or a leader without a committed
@@ -39,7 +40,6 @@
  *   system, or a write of the last 100 ms before a crash that reads as nothing but zeros.
  * - Two processes of one incarnation that never answer each other: a cloned volume, a copy without
  *   which no leader was elected, or two empty disks of one id before the first election.
- * - In a `customReplica`, a replaced process that runs on, and other histories.
  */
 import type { ClusterConfig } from '../../../lib/cluster-config.js';
 import { sameIds, uniqueNodes } from '../../../lib/cluster-config.js';
