@@ -39,7 +39,7 @@ async function expectLateNode(
     () => program,
     onTestFinished,
   );
-  await trio.start('a', 'b');
+  await trio.found('c');
   await trio.dispatch(range(0, 12));
   await trio.stop('a', 'b');
   await trio.start('a', 'b');

@@ -17,6 +17,7 @@ export type Program<State, Command = number> = (
 
 interface Running<State, Command> {
   readonly state: () => State;
+  readonly hasLeader: () => boolean;
   readonly dispatch: (command: Command) => Promise<unknown>;
   readonly stop: () => Promise<unknown>;
 }
@@ -45,6 +46,13 @@ export class Trio<State, Command = number> {
 
   async start(...ids: Id[]): Promise<void> {
     for (const id of ids) this.running.set(id, this.run(id, await this.places[id]()));
+  }
+
+  /** A new cluster needs all its voters. This one stops when there is a leader. */
+  async found(late: Id): Promise<void> {
+    await this.start('a', 'b', 'c');
+    await vi.waitUntil(() => this.running.get(late)?.hasLeader(), { timeout: 60_000 });
+    await this.stop(late);
   }
 
   async stop(...ids: Id[]): Promise<void> {
@@ -107,8 +115,10 @@ export class Trio<State, Command = number> {
         timeoutMs: 500,
         onWarning: () => undefined,
       });
-      node.status$.subscribe({ error });
+      let applied = 0;
+      node.status$.subscribe({ next: ({ appliedIndex }) => (applied = appliedIndex), error });
       return {
+        hasLeader: () => applied > 1,
         state: () => node.state,
         dispatch: node.dispatch,
         stop: () => node.stop().catch(error),
@@ -126,6 +136,7 @@ export class Trio<State, Command = number> {
     });
     return {
       state: () => machine.state,
+      hasLeader: () => machine.appliedIndex > 1,
       dispatch: machine.dispatch,
       stop: () => (subscription.unsubscribe(), store.close()),
     };

@@ -4,8 +4,9 @@ import { concat, distinctUntilChanged, filter, ignoreElements, map } from 'rxjs'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { MemoryDisk } from '../../adapters/storage/memory-store.js';
 import type { ReplicaClusterOptions } from '../../adapters/testing/index.js';
-import { diagram, ReplicaCluster as DiagramCluster } from '../../adapters/testing/index.js';
+import { ReplicaCluster as DiagramCluster } from '../../adapters/testing/index.js';
 import type { Message } from '../../lib/message.js';
+import { marbles } from '../marbles.js';
 import { outcomeOf, pass } from '../stepped-time.js';
 import { ReplicaCluster } from './replica-cluster.js';
 
@@ -21,19 +22,19 @@ const replacedB = 'b has rejoined its cluster with another store';
 
 it(
   'in a diagram, an emptied voter is demoted, gets the data, and is promoted',
-  diagram(({ cold, expectObservable }) => {
+  marbles((m) => {
     const cluster = new DiagramCluster({ ...sum, onWarning: () => undefined });
     const voters$ = cluster.node('a').status$.pipe(
       map(({ config }) => config.voters.join('')),
       distinctUntilChanged(),
     );
-    cold('1s s 999ms e').subscribe((step) => {
+    m.cold('1s s 999ms e').subscribe((step) => {
       if (step === 's') return void cluster.node('b').stop();
       cluster.disks.set('b', new MemoryDisk());
       cluster.start('b');
     });
     const values = { 3: 'abc', 2: 'ac', 0: 'acb' };
-    expectObservable(voters$, '1s ^ 3s !').toBe('1s 3 1349ms 2 99ms 0', values);
+    m.expect(voters$, '1s ^ 3s !').toBeObservable('1s 3 1349ms 2 99ms 0', values);
   }),
 );
 
