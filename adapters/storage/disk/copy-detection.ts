@@ -21,6 +21,7 @@ const maxRenameMs = 500;
 export async function isCopy(folder: string): Promise<boolean> {
   const [name, ...others] = await identitiesIn(folder);
   if (name === undefined) return false;
+  if (!(await readdir(folder)).includes('acknowledged')) return true;
   const [, savedInode, savedCreated, , savedAt] = name.split('-');
   const { inode, created } = await fileIdOf(folder);
   const areTimesKnown = savedCreated !== '0' && created !== '0';
