@@ -18,6 +18,7 @@ import { client, tlsOf } from './client-commands.js';
 import { InputError, UsageError } from './input.js';
 import { announceWait } from './output.js';
 import { recordsFileName } from '../storage/disk/records-file.js';
+import { StoreError } from '../storage/store.js';
 import { interruptible } from '../server/interrupt.js';
 import { isStandardOutput, isStream } from '../server/output-file.js';
 import { atHelp, fromHelp, parseMoment, parseSource } from './past/flags.js';
@@ -54,28 +55,19 @@ To get an index from a lock token, divide the token by 4096.
 
 const kindsOfRecover = `\
 This command is for replica(), apps and key-value stores. If your program opens
-diskStore itself, as with loop, call seedStore of 'rxraft/storage' instead.
+diskStore itself, as with loop or customReplica, call seedStore of
+'rxraft/storage' instead.
 `;
 
-const replaceLoopNode = '"Replace a lost disk" in docs/guides/operator-in-production.md';
+const stepsOfLoop = `\
+A voter on loop ends with an error on an emptied folder. Let the leader call
+changeConfig(toDemoted(config, id)), start the node, and make it a voter with
+toJointConsensus when it has caught up.
+`;
 
 const kindsOfResync = `\
-This command is for replica(), apps and key-value stores. A customReplica is
-safe on an emptied folder only if all nodes have startRules: true.
-Never start a node on loop with an emptied folder: it would vote with an empty
-log, which can lose acknowledged commands. Replace it by a node with a new id:
-see ${replaceLoopNode}.
-`;
-
-const bareResyncWarning = `Warning: a program that opens diskStore itself has written this folder.
-A node on loop would now vote with an empty log, which can lose acknowledged
-commands. Do not start it on this folder. Start it on the folder with the old
-files, or replace it by a node with a new id:
-see ${replaceLoopNode}.
-`;
-
-/** A damaged folder may not show its kind, so the steps that follow may be wrong for it. */
-const ifSafe = 'Only if an emptied folder is safe for your kind of node:\n';
+A replica(), a customReplica, an app or a key-value store rejoins by itself.
+${stepsOfLoop}`;
 
 const resyncSteps = `Start the node again: it gets the data from the other nodes. They must be a
 majority without it, so resync only one node at a time.
@@ -122,9 +114,9 @@ export function addBackupCommands(program: Command): void {
       const { setDataAside } = await import('../server/resync.js');
       await interruptible(async () => {
         const { copy, kind } = await setDataAside(resolve(data));
-        if (kind === 'bare') process.stderr.write(bareResyncWarning);
-        if (kind === 'unknown') process.stdout.write(`${kindsOfResync}\n${ifSafe}`);
-        const steps = kind === 'bare' ? 'The folder below has the old files.\n' : resyncSteps;
+        if (kind === 'unknown') process.stdout.write(`${kindsOfResync}\n`);
+        const steps =
+          kind === 'bare' ? `${stepsOfLoop}The folder below has the old files.\n` : resyncSteps;
         process.stdout.write(`${steps}${copy}\n`);
       });
     });
@@ -170,13 +162,17 @@ async function recover(
 ): Promise<void> {
   const folder = resolve(flags.data);
   const { requireReplica, withStoppedNode } = await import('../server/new-cluster.js');
+  const { isOfNodeWithPort, unprovenText } = await import('../server/folder-kind.js');
   const { planRecovery } = await import('../server/recovery.js');
   await withStoppedNode(folder, async (node) => {
     const kind = await requireReplica(folder, node);
+    // Only a node with a port completes the recovery.
+    if (!(await isOfNodeWithPort(folder, kind, node.state))) {
+      throw new StoreError('foreign', folder, unprovenText);
+    }
     const cluster = nameOf(flags, node.cluster);
     signal.throwIfAborted();
     process.stdout.write(warning(folder, node));
-    if (kind === 'unknown') process.stdout.write(`${kindsOfRecover}\n`);
     if (!isConfirmed && !(await isYes(process.stdin, signal))) {
       throw new InputError('nothing was changed');
     }

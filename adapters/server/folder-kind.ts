@@ -2,13 +2,18 @@
  * Tells the folder of a node that rxraft has assembled from that of a program that opens
  * `diskStore` itself. Both have the same files, but the commands of `rxraft` read only the first.
  */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import type { PositionedEntry } from '../../lib/entries.js';
+import type { LogPosition } from '../../lib/position.js';
 import { unpackList } from '../codec/message-pack.js';
 import { newestLogFormat, snapshotFormats } from '../replica/formats.js';
 import { isVersion, unpackBatch } from '../replica/requests/command-log.js';
+import { historyNote } from '../replica/state/notes.js';
 import { headOf } from '../replica/state/snapshot-head.js';
 import { readAcknowledged } from '../storage/disk/acknowledged.js';
 import { hasReplicaMarks } from '../storage/disk/copy-detection.js';
+import { keyValueMark } from '../storage/disk/first-release.js';
 import type { LoggedFile } from '../storage/disk/log-blocks.js';
 import { SnapshotFiles } from '../storage/disk/snapshot-files.js';
 
@@ -31,6 +36,10 @@ export const unreadableText =
   'a program that opens diskStore itself has written it, and this command is only for replica(), ' +
   "apps and key-value stores. To make a new cluster from it, call seedStore of 'rxraft/storage'";
 
+export const unprovenText =
+  'nothing shows that replica(), an app or a key-value store has written it. For customReplica ' +
+  "or loop, call seedStore of 'rxraft/storage'. Otherwise start and stop its node, and try again";
+
 /** Any sign of a replica decides, so that no folder of one is refused. Never rejects. */
 export async function kindOfFolder(
   folder: string,
@@ -47,6 +56,29 @@ export async function kindOfFolder(
     // The command reports the damage if it needs that part.
     return 'unknown';
   }
+}
+
+/**
+ * Whether a node with a port has certainly written a folder that is not `isUnreadable`. A
+ * `customReplica` has the same batches, but logs no address and no history, and its snapshots are
+ * unreadable. Rejects if it can't read the log.
+ */
+export async function isOfNodeWithPort(
+  folder: string,
+  kind: FolderKind,
+  state: {
+    readonly position: LogPosition;
+    readonly entries: AsyncIterable<PositionedEntry<Uint8Array>>;
+  },
+): Promise<boolean> {
+  if (existsSync(join(folder, keyValueMark)) || (await hasReplicaMarks(folder))) return true;
+  if (kind === 'replica' && state.position.index > 0) return true;
+  for await (const { entry } of state.entries) {
+    for (const item of entry.type === 'command' ? unpackBatch(entry.command) : []) {
+      if ('id' in item || ('note' in item && item.note === historyNote)) return true;
+    }
+  }
+  return false;
 }
 
 async function kindOfContent(

@@ -116,11 +116,10 @@ describe.each<[string, Content]>([
     expect(filesOf(folder)).toEqual(before);
   });
 
-  it('is set aside by resync with a warning, and the node can return to the old files', async () => {
+  it('is set aside by resync with the steps for loop, and the node can return to the old files', async () => {
     const folder = await folderWith(content);
-    const { stdout, stderr } = await rxraft('resync', '--data', folder);
-    expect(stderr).toContain('vote with an empty log');
-    expect(stderr).toContain('"Replace a lost disk" in docs/guides/operator-in-production.md');
+    const { stdout } = await rxraft('resync', '--data', folder);
+    expect(stdout).toContain('changeConfig(toDemoted(config, id))');
     expect(stdout).not.toContain('Start the node again');
     const copy = stdout.trim().split('\n').at(-1) ?? '';
     expect(await kindOf(copy)).toBe('bare');
@@ -130,12 +129,10 @@ describe.each<[string, Content]>([
   });
 });
 
-it('for a folder without commands, both commands say which nodes they are for', async () => {
-  const kinds = 'is for replica(), apps and key-value stores';
-  expect((await recover(await folderWith({}))).stdout).toContain(kinds);
+it('for a folder without commands, recover refuses, and resync has the steps of each kind', async () => {
+  await expect(recover(await folderWith({}))).rejects.toThrow('call seedStore');
   const { stdout } = await rxraft('resync', '--data', await folderWith({}));
-  expect(stdout).toContain(kinds);
-  expect(stdout).toMatch(/Never start a node on loop.*\nOnly if .*:\nStart the node again/s);
+  expect(stdout).toMatch(/rejoins by itself.*toDemoted.*Start the node again/s);
 });
 
 it('for a batch that may be of a later format, recover still names the version', async () => {
@@ -143,21 +140,46 @@ it('for a batch that may be of a later format, recover still names the version',
   await expect(recover(folder)).rejects.toThrow('the version that wrote it');
 });
 
-it('recover refuses the folder of a customReplica, whose kind gets no warning from resync', async () => {
-  const folder = newFolder();
-  const store = await open(folder);
-  const node = customReplica({
-    id: 'a',
-    initialVoters: ['a'],
-    reducer: (sum: number, by: number) => ({ state: sum + by, result: null }),
-    initialState: 0,
-    network: memoryNetwork<Uint8Array, Uint8Array>().node('a'),
-    store: store as never,
+describe.each([
+  ['byteCodec', { commands: byteCodec, snapshots: byteCodec }],
+  ['valueCodec', { commands: valueCodec<Uint8Array>(), snapshots: valueCodec<Uint8Array>() }],
+  ['no codec for snapshots', { commands: byteCodec, snapshots: undefined as never }],
+])('the folder of a customReplica with %s', (_, codecs) => {
+  const openAt = (folder: string) => diskStore({ ...codecs, folder, cluster: 'c', node: 'a' });
+  const start = (folder: string) =>
+    customReplica({
+      id: 'a',
+      initialVoters: ['a'],
+      reducer: (sum: number, by: number) => ({ state: sum + by, result: null }),
+      initialState: 0,
+      snapshotEvery: { entries: 5 },
+      network: memoryNetwork<Uint8Array, Uint8Array>().node('a'),
+      store: openAt(folder),
+    });
+
+  it.each([0, 1, 12])('and %i commands is refused by recover, and seeds', async (commands) => {
+    const [folder, unmarked, seeded] = [newFolder(), newFolder(), newFolder()];
+    const node = start(folder);
+    await node.read((sum) => sum);
+    for (let count = 0; count < commands; count += 1) await node.dispatch(1);
+    await node.stop();
+    cpSync(folder, unmarked, {
+      recursive: true,
+      filter: (path) => !/identity-|clusterid-/.test(path),
+    });
+    for (const each of [folder, unmarked]) {
+      const before = filesOf(each);
+      await expect(recover(each)).rejects.toThrow('call seedStore');
+      expect(filesOf(each)).toEqual(before);
+    }
+    const survivor = await openAt(folder);
+    expect(survivor.recovered.snapshot !== null).toBe(commands > 5);
+    await seedStore(await openAt(seeded), survivor, ['a']);
+    await survivor.close();
+    const successor = start(seeded);
+    expect(await successor.read((sum) => sum)).toBe(commands);
+    await successor.stop();
   });
-  await node.dispatch(1);
-  await node.stop();
-  await expect(recover(folder)).rejects.toThrow('call seedStore');
-  expect(await kindOf(folder)).toBe('custom');
 });
 
 describe('the folder of a replica', () => {
