@@ -21,6 +21,9 @@ const digests = 2 ** 26;
 /** A seeded cluster begins this many terms after its source. */
 export const seededTerms = 2 ** 20;
 
+/** The least term of a seeded cluster that has an id. */
+export const firstSeededTerm = 2 ** 26;
+
 /** The most nodes that are noted, or get a notice in one turn. */
 const maxStrangers = 64;
 
@@ -85,7 +88,7 @@ function differs<C, S>(state: State<C, S>, message: Message<C>): boolean {
     return message.type === 'exclusionNotice' && message.reason !== 'emptied';
   // A node of a seeded cluster has a high term, even if its store has not kept the id.
   if (clusterId === undefined) {
-    return other >= digests && hasBegun(state) && state.currentTerm < seededTerms;
+    return other >= digests && hasBegun(state) && state.currentTerm < firstSeededTerm;
   }
   // An empty voter of a seeded cluster has lost its data, or was left out.
   return isBlank(state) ? other % digests !== clusterId : other !== clusterId;

@@ -4,13 +4,14 @@ import { Observable } from 'rxjs';
 import type { LogPosition } from '../../lib/position.js';
 import type { CommandPosition } from './options.js';
 import { commandsPerEntry } from './options.js';
+import { shownPosition } from './shown-position.js';
 
 /**
  * A value of `applied$`. Tell the three kinds apart with `'isSnapshot' in event` and
  * `'error' in event`.
  *
  * `at.index * 4096 + at.offset` is a cursor: a command has the same one on every node, and each
- * later command has a higher one. After `seedStore`, the cursors beyond the source are used again.
+ * later command has a higher one. After `seedStore`, `at.index` skips a billion.
  */
 export type AppliedEvent<State, Command, Result> = { readonly at: CommandPosition } & (
   | { readonly command: Command; readonly result: Result }
@@ -64,7 +65,8 @@ export class AppliedEvents<State, Command, Result> {
   }
 
   add(event: AppliedEvent<State, Command, Result>): void {
-    this.events.push(event);
+    const at = shownPosition(event.at);
+    this.events.push(at === event.at ? event : { ...event, at });
   }
 
   /** The state changes without a command, so a marker is due. */
@@ -115,7 +117,7 @@ export class AppliedEvents<State, Command, Result> {
     receivers: Iterable<Subscriber<never>>,
   ): AppliedEvent<State, Command, Result> | null {
     try {
-      return { at, isSnapshot: true, state: this.source.state() };
+      return { at: shownPosition(at), isSnapshot: true, state: this.source.state() };
     } catch (error) {
       // An exception here would fail a command on this node only.
       for (const receiver of receivers) receiver.error(error);

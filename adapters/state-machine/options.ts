@@ -8,7 +8,8 @@ import { isBareState } from './outcome.js';
 /**
  * The position of a command: its log entry, and its offset in the entry, from 0 on, because the
  * commands of a turn share an entry. Positions increase from command to command, by index and then
- * by offset, so external systems can use them as fencing tokens.
+ * by offset, so external systems can use them as fencing tokens. In a cluster that `seedStore` has
+ * made, `index` is higher than the index in the log.
  */
 export interface CommandPosition extends LogPosition {
   readonly offset: number;

@@ -3,6 +3,7 @@ import { AppliedEvents } from './applied-events.js';
 import { stateMachineOf } from './assemble.js';
 import type { StateMachineSettings } from './options.js';
 import { requireOutcome } from './options.js';
+import { shownPosition } from './shown-position.js';
 import type { StateMachine } from './state-machine.js';
 
 /** A restart applies thousands of entries at once, and a result may be as large as the state. */
@@ -18,11 +19,12 @@ export function observedMachineOf<State, Command, Result, Batch, Data>(
   const machine = stateMachineOf<State, Command, Result, Batch, Data>({
     ...settings,
     reducer: (state, command, at) => {
-      if (!events.beforeCommand(at)) return settings.reducer(state, command, at);
+      const shown = shownPosition(at);
+      if (!events.beforeCommand(at)) return settings.reducer(state, command, shown);
       // The reducer may keep its command in the state, and change it with a later one.
       const reported = settings.copy ? settings.copy(command) : command;
       try {
-        const outcome = settings.reducer(state, command, at);
+        const outcome = settings.reducer(state, command, shown);
         requireOutcome(outcome, state);
         events.add({ at, command: reported, result: outcome.result });
         return outcome;

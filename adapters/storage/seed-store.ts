@@ -3,25 +3,26 @@ import { defer, EMPTY, lastValueFrom, of } from 'rxjs';
 import type { StorageAction } from '../../lib/action.js';
 import type { ClusterConfig } from '../../lib/cluster-config.js';
 import { clusterOf, validateConfig } from '../../lib/cluster-config.js';
+import { clusterIdOf, firstSeededTerm, seededTerms } from '../../lib/cluster-id.js';
 import { ConfigError } from '../../lib/config.js';
 import type { LogEntries } from '../../lib/entries.js';
 import { emptyEntries, lastPosition } from '../../lib/entries.js';
 import type { LogPosition, NodeId, Term } from '../../lib/position.js';
 import { isSafePosition, origin } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
+import { fingerprintOf } from '../codec/fingerprint.js';
 import { immutableIn } from '../codec/immutable.js';
 import { isSnapshotFile, writeSnapshot } from '../codec/snapshot-store.js';
 import { offerSealOf, seal } from '../codec/state-codec.js';
 import { errorMessage } from '../errors.js';
+import { commandsPerEntry } from '../state-machine/options.js';
+import { lastSeededTerm, shownPosition } from '../state-machine/shown-position.js';
 import type { DiskStore } from './disk/disk-store.js';
 import type { Store } from './store.js';
 import { StoreError } from './store.js';
 
-/** The old cluster may have held elections that the source lacks, but not this many. */
-const skippedTerms = 2 ** 20;
-
-/** Leaves room for further terms and entries within the safe integers. */
-const maxPosition = 2 ** 51;
+/** Leaves room for ten billion entries whose cursors are safe integers. */
+const maxIndex = Number.MAX_SAFE_INTEGER / commandsPerEntry - 1e10;
 
 const location = 'seedStore';
 
@@ -43,8 +44,9 @@ interface Seed<C, S> {
 
 /**
  * Writes the data of an old cluster into an empty store, for a new cluster of these `voters`. Seed
- * the store of each voter from the same source. Stop all old nodes first, and give the new cluster
- * another name: only the name keeps an old node out.
+ * the store of each voter from the same source. The voters and the source give the cluster its id,
+ * so a node with another seed, with none, or of the old cluster ends with a ConfigError when it
+ * meets the new one. Stop all old nodes first: a majority of them would go on by itself.
  *
  * The source is one of these:
  * - A backup: the `appliedPosition` of a state machine, and as `data` its `state` of the same
@@ -56,16 +58,13 @@ interface Seed<C, S> {
  *   committed them. Its content stays unchanged. Close it when all voters are seeded. It may be
  *   of a `customReplica` too. For the folder of a `replica()`, use `rxraft recover` instead.
  *
- * The log keeps its positions, and the term rises by 2^20. Each configuration becomes `voters`, and
- * a seeded node ignores `initialVoters`. The indexes after the source are used again, so a cursor
- * that is newer than the source is invalid: keep the cluster's name with it. For fencing, compare
- * the term first, and seed a second attempt from the newest cluster instead of the same source.
+ * The log keeps its positions, and the term rises by 2^20 or more. Each configuration becomes
+ * `voters`, and a seeded node ignores `initialVoters`. For new commands, the `at.index` that the
+ * reducer and `applied$` see skips a billion, so cursors and fencing numbers exceed those of the
+ * old cluster. Two successors of one cluster share theirs, so seed a second attempt from the first.
  *
  * It makes one write, so a crash leaves the store empty or complete. Then it closes the store. Open
  * it again to run the node: on the used one, `loop` ends with a StoreError 'locked'.
- *
- * After a crash, delete all new stores and begin again. Start the new nodes without
- * `initialVoters`: with it, two that you forgot to seed would begin a log of their own.
  *
  *     storage action      p------        p: persist, with the snapshot, the log and the term
  *     storage input       ---d---        d: persisted
@@ -100,16 +99,39 @@ export async function seedStore<C, S>(
   requireEmpty(store, source);
   const given = source as Store<C, S> | Backup<S>;
   const seed = isStore(given) ? await seedOfSurvivor(given, store) : seedOfBackup(given);
-  const { term, snapshot, entries } = seed;
+  const { snapshot, entries } = seed;
+  const clusterId = clusterIdOf(config.voters, digestOf(seed));
   await write(store, {
     type: 'persist',
     sequence: 1,
-    hardState: { currentTerm: term + skippedTerms, votedFor: null },
+    hardState: { currentTerm: firstTermOf(seed), votedFor: null, clusterId },
     snapshot: snapshot && { position: snapshot.position, config, data: snapshot.data },
     // Also if they are empty: a store that skips the snapshot must then refuse the whole write.
     entries: { ...entries, configs: entries.configs.map(({ index }) => ({ index, config })) },
   });
   await store.close();
+}
+
+/** Throws a ConfigError if the cursors of the new cluster could not exceed those of the source. */
+function firstTermOf<C, S>({ term: last, entries }: Seed<C, S>): Term {
+  const term = Math.max(last + seededTerms, firstSeededTerm);
+  const { index } = shownPosition({ term, index: lastPosition(entries).index });
+  if (term + seededTerms <= lastSeededTerm && index <= maxIndex) return term;
+  const hint =
+    'the term or the index of the source leaves no room for higher cursors: seed from its state ' +
+    'with the position { term: 1, index: 1 }, and discard all cursors of the old cluster';
+  throw new ConfigError('position', hint);
+}
+
+/**
+ * The same on each machine. It leaves out the configurations, which the new cluster replaces, and
+ * the fields of class instances, which may differ between machines.
+ */
+function digestOf<C, S>({ term, snapshot, entries }: Seed<C, S>): string {
+  const data = isSnapshotFile(snapshot?.data) ? snapshot.data.digest : snapshot?.data;
+  // A part that can't be traversed must not hide the others.
+  const parts = [term, { ...entries, configs: null, commands: null }, entries.commands, data];
+  return parts.map(fingerprintOf).join();
 }
 
 /** Sorted as `initialVoters` are, so that all voters get the same log. */
@@ -144,7 +166,7 @@ function seedOfBackup<S>(backup: Backup<S>): Seed<never, S> {
   }
   const { term, index } = Object(given) as LogPosition;
   const isValid = isSafePosition({ term, index }) && (index > 0 || term === 0);
-  if (!isValid || Math.max(term, index) > maxPosition) {
+  if (!isValid) {
     const hint = 'give the appliedPosition of a state machine, such as { term: 2, index: 40 }';
     throw new ConfigError('position', hint);
   }

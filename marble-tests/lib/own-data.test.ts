@@ -1,6 +1,6 @@
 /** A node with a storage counts only with its own data, and only in its own cluster. */
 import { describe, expect, it } from 'vitest';
-import { clusterIdOf, seededTerms } from '../../lib/cluster-id.js';
+import { clusterIdOf, firstSeededTerm } from '../../lib/cluster-id.js';
 import type { ClusterConfig, RaftConfig } from '../../lib/index.js';
 import { clusterOf, ConfigError, toDemoted, toJointConsensus } from '../../lib/index.js';
 import { isReady } from '../../lib/status.js';
@@ -356,7 +356,7 @@ describe('a node of another cluster', () => {
   });
 
   const seeded = (seed: string): Config => ({
-    currentTerm: 1 + seededTerms,
+    currentTerm: firstSeededTerm,
     clusterId: clusterIdOf(abc, seed),
     snapshot: { position: at(1, 3), config: clusterOf(abc), data: '[]' },
   });

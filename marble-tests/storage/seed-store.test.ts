@@ -2,6 +2,8 @@
 import { lastValueFrom, map, NEVER, of, pipe } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { valueCodec } from '../../adapters/codec/values.js';
+import { startPosition } from '../../adapters/server/start-position.js';
+import { shownPosition } from '../../adapters/state-machine/shown-position.js';
 import { diskStore } from '../../adapters/storage/disk/disk-store.js';
 import type { Store } from '../../adapters/storage/index.js';
 import { groupCommit, saveAndLoad, seedStore } from '../../adapters/storage/index.js';
@@ -86,7 +88,7 @@ describe.each(Object.entries(stores))('%s', (_, create) => {
       const open = newStore();
       await seedStore(await open(), { position, data }, ['d', 'a']);
       expect(await contentOf(open)).toEqual({
-        currentTerm: 3 + 2 ** 20,
+        currentTerm: 2 ** 26,
         votedFor: null,
         snapshot: { position, config, data },
         entries: emptyEntries(position),
@@ -102,7 +104,7 @@ describe.each(Object.entries(stores))('%s', (_, create) => {
       const places = [newStore(), newStore()];
       await Promise.all(places.map(async (open) => seedStore(await open(), survivor, voters)));
       await survivor.close();
-      const seeded = { currentTerm: 6 + 2 ** 20, votedFor: null, ...dataOf(config) };
+      const seeded = { currentTerm: 2 ** 26, votedFor: null, ...dataOf(config) };
       for (const open of places) expect(await contentOf(open)).toEqual(seeded);
       const old = { currentTerm: 6, votedFor: 'b', ...dataOf(joint) };
       expect(await contentOf(openSurvivor)).toEqual(old);
@@ -199,6 +201,8 @@ it.each<[string, unknown, unknown]>([
   ['position', { position: { term: 1, index: 0 }, data: 1 }, voters],
   ['position', { position: { term: '1', index: 2 }, data: 1 }, voters],
   ['position', { position: { term: Number.MAX_SAFE_INTEGER, index: 2 }, data: 1 }, voters],
+  ['position', { position: { term: 2 ** 29, index: 2 }, data: 1 }, voters],
+  ['position', { position: { term: 1, index: 2 ** 41 }, data: 1 }, voters],
 ])('invalid %s in %j, %j leaves the store usable', async (field, source, ids) => {
   const store = memoryStore();
   const seeding = seedStore(store, source as never, ids as never);
@@ -250,4 +254,90 @@ it('a snapshot that is a file is copied to a diskStore, and refused for other st
   onTestFinished(() => seeded.close());
   expect(seeded.recovered.snapshot?.data).toEqual(data);
   expect(await saveAndLoad(seeded.snapshots).load(data)).toEqual(state);
+});
+
+describe('the id of the new cluster', () => {
+  const inMemory = () => stores.memoryStore() as unknown as Open;
+  async function idOf(source: unknown, ids = voters): Promise<number | undefined> {
+    const disk = new MemoryDisk();
+    await seedStore(memoryStore(disk), source as AnyStore, ids);
+    return disk.recovered.clusterId;
+  }
+  const logWith = (command: unknown) =>
+    entriesOf(position, [
+      { type: 'term', term: 4 },
+      { type: 'command', command },
+    ]);
+  const snapshot = { ...backup, config };
+
+  it('is the same for equal sources, whichever store has them', async () => {
+    const ids = new Set<unknown>();
+    for (const create of Object.values(stores)) {
+      const open = await filled(create() as unknown as Open, { snapshot, entries: logWith([1]) });
+      ids.add(await idOf(await opened(open)));
+    }
+    expect([...ids]).toEqual([expect.any(Number)]);
+    expect(await idOf({ position, data: { a: 1, b: 2 } }, ['a', 'd'])).toBe(
+      await idOf({ position, data: { b: 2, a: 1 } }, ['d', 'a']),
+    );
+  });
+
+  it('differs if the voters or any part of the source differ', async () => {
+    const writes: Partial<StorageAction>[] = [
+      { snapshot, entries: logWith([1]) },
+      { snapshot, entries: logWith([2]) },
+      { snapshot, entries: logWith([1]), hardState: { currentTerm: 7, votedFor: null } },
+      { snapshot: { ...snapshot, data: { sum: 8 } }, entries: logWith([1]) },
+    ];
+    const sources = [
+      backup,
+      { ...backup, data: { sum: 8 } },
+      { ...backup, position: { term: 3, index: 41 } },
+      { ...backup, position: { term: 4, index: 40 } },
+      ...(await Promise.all(writes.map(async (write) => opened(await filled(inMemory(), write))))),
+    ];
+    const ids = await Promise.all([idOf(backup, ['a']), ...sources.map((each) => idOf(each))]);
+    expect(new Set(ids).size).toBe(ids.length);
+  });
+
+  it('follows from the content of a snapshot that is a file', async () => {
+    const placeOf = (folder = newPlace()) => {
+      return () => diskStore({ folder, cluster: 'c', node: 'a', commands: valueCodec() });
+    };
+    const ids: unknown[] = [];
+    for (const letter of ['x', 'x', 'y']) {
+      const [openSurvivor, open] = [placeOf(), placeOf()];
+      const old = await openSurvivor();
+      const data = await saveAndLoad(old.snapshots).save([letter.repeat(600_000)]);
+      await persist(old as AnyStore, { snapshot: { position, config, data } });
+      await old.close();
+      await seedStore((await open()) as AnyStore, await opened(openSurvivor as Open), voters);
+      ids.push((await opened(open as Open)).recovered.clusterId);
+    }
+    expect(ids.map((id) => ids.indexOf(id))).toEqual([0, 0, 2]);
+  });
+});
+
+it('cursors grow and stay safe integers over 400 seeds, and a seed without room is refused', async () => {
+  let last = { term: 3, index: 1e12 };
+  let seeds = 0;
+  const seed = async (): Promise<void> => {
+    const disk = new MemoryDisk();
+    await seedStore(memoryStore(disk), { position: last, data: 0 }, voters);
+    const next = { term: disk.recovered.currentTerm + 1, index: last.index + 1 };
+    expect(shownPosition(next).index).toBe(shownPosition(last).index + 1e9 + 1);
+    expect(Number.isSafeInteger(shownPosition(next).index * 4096)).toBe(true);
+    last = next;
+  };
+  await expect(async () => {
+    for (; seeds < 1000; seeds += 1) await seed();
+  }).rejects.toThrow('no room for higher cursors');
+  expect(seeds).toBeGreaterThan(400);
+});
+
+it.each([
+  ['a seed without an id', 3 + 2 ** 20],
+  ['rxraft restore', startPosition({ ...position, time: '2025-01-01' }).term],
+])('the positions after %s are shown as they are', (_, term) => {
+  expect(shownPosition({ term, index: 50 })).toEqual({ term, index: 50 });
 });

@@ -123,7 +123,7 @@ const removed: readonly [
   [
     'a cluster without an id follows a seeded node',
     'lib/cluster-id.ts',
-    'return other >= digests && hasBegun(state) && state.currentTerm < seededTerms;',
+    'return other >= digests && hasBegun(state) && state.currentTerm < firstSeededTerm;',
     'return false;',
     'ends if only it was seeded',
   ],
