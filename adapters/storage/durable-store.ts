@@ -6,9 +6,9 @@ import type { HardState, StorageAction } from '../../lib/action.js';
 import type { Recovered } from '../../lib/config.js';
 import { recoveredOf } from '../../lib/config.js';
 import type { LogEntries } from '../../lib/entries.js';
-import { contains, lastPosition } from '../../lib/entries.js';
-import type { LogIndex, LogPosition, NodeId } from '../../lib/position.js';
-import { origin } from '../../lib/position.js';
+import { contains, emptyEntries, lastPosition } from '../../lib/entries.js';
+import type { LogIndex, LogPosition } from '../../lib/position.js';
+import { comparePositions, origin } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
 import { unpackEntries, unpackSnapshot } from '../codec/entries.js';
 import { snapshotCodec } from '../codec/state-codec.js';
@@ -37,7 +37,6 @@ import {
   rejectOtherOwner,
   replaceNode,
   sealIdentity,
-  sealLost,
   sealNumbered,
   snapshotKey,
 } from './records.js';
@@ -45,7 +44,7 @@ import type { ReplayMarks } from './replay-marks.js';
 import { marksOfUnmarkedLog } from './replay-marks.js';
 import { copyOfBytes } from './snapshot-encoding.js';
 import type { Store } from './store.js';
-import { StoreError } from './store.js';
+import { generationsPerEntry, StoreError } from './store.js';
 
 /** Keys and values are bytes, and keys are sorted by their bytes. */
 export interface Readable {
@@ -93,16 +92,15 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
   const { recovered, writer: firstWriter, isNew } = await recover(backend, place);
   let writer = firstWriter;
   const states = snapshotCodec(place.snapshots);
-  const lost = await backend.get(lostKey);
-  const saved = lost === undefined ? null : openLost(lost, `${where}, lost`);
-  const generation = recovered.generation + 1;
-  const operations = writer.batchOf([], generation);
+  const lost = await readLost(backend, where, recovered);
+  const operations = writer.batchOf([{ hardState: lost.hardState }], recovered.generation + 1);
+  const generation = recovered.generation + 1 + lost.generations;
+  let { isCopy } = lost.recovered;
   const identity = { key: identityKey, value: sealIdentity({ cluster, node }) };
   if (isNew) operations.push({ type: 'put', ...identity });
   await backend.batch(operations);
 
   const savedMarks = await readNote<ReplayMarks | null>(backend, marksKey, null);
-  const savedPeers = await readNote<readonly NodeId[]>(backend, peersKey, []);
   const commitIndex = await readNote<LogIndex>(backend, committedKey, 0);
   let commits = commitIndexWriter(backend, commitIndex);
   const { entries } = recovered;
@@ -129,6 +127,10 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
     } catch (cause) {
       throw invalidWrite(where, cause);
     }
+    if (isCopy && actions.some(({ hardState }) => hardState && !hardState.isCopy)) {
+      operations.push({ type: 'del', key: lostKey });
+      isCopy = false;
+    }
     await commit(operations);
   };
   const commit = async (operations: readonly Operation[]): Promise<void> => {
@@ -152,15 +154,15 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
       ...writer.batchOf([{ hardState }], generation),
     ]);
   };
-  const save = (position: LogPosition): Promise<void> =>
-    commit([{ type: 'put', key: lostKey, value: sealLost(position) }]);
-  const notePeers = (peers: readonly NodeId[]): void => {
-    // If the backend fails, the next write of the log reports it.
-    commit([{ type: 'put', key: peersKey, value: sealNote(peersKey, peers) }]).catch(() => null);
-  };
   return {
     ...storeOf({
-      recovered: { ...recovered, generation, ...(commitIndex > 0 && { commitIndex }) },
+      recovered: {
+        ...recovered,
+        ...lost.hardState,
+        ...lost.recovered,
+        generation,
+        ...(commitIndex > 0 && { commitIndex }),
+      },
       where,
       snapshots: {
         encode: (data) => copyOfBytes(states.encode(data)),
@@ -171,9 +173,27 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
       erase,
       noteCommitted: 'putUnsynced' in backend ? (index) => commits.note(index) : undefined,
     }),
-    knownPeers: { saved: savedPeers, note: notePeers },
-    lostMark: { saved, save },
     marks: { saved: savedMarks ?? unsaved, note: (marks) => (unsaved = marks) },
+  };
+}
+
+interface Loss {
+  readonly hardState: HardState | null;
+  readonly recovered: Pick<Recovered, 'lostPosition' | 'isCopy'>;
+  /** Add it to the saved generation. */
+  readonly generations: number;
+}
+
+/** The origin means that the log is out of date up to an unknown position, as that of a copy. */
+async function readLost(database: Readable, where: string, saved: Recovered): Promise<Loss> {
+  const sealed = await database.get(lostKey);
+  if (sealed === undefined) return { hardState: null, recovered: {}, generations: 0 };
+  const lost = openLost(sealed, `${where}, lost`);
+  const isBehind = comparePositions(lastPosition(saved.entries ?? emptyEntries()), lost) < 0;
+  return {
+    hardState: lost.term > saved.currentTerm ? { currentTerm: lost.term, votedFor: null } : null,
+    recovered: lost.index === 0 ? { isCopy: true } : isBehind ? { lostPosition: lost } : {},
+    generations: lost.index * generationsPerEntry,
   };
 }
 
@@ -214,7 +234,6 @@ function commitIndexWriter(
 
 const marksKey = new TextEncoder().encode('marks');
 const committedKey = new TextEncoder().encode('committed');
-const peersKey = new TextEncoder().encode('peers');
 const noteCodec = valueCodec<unknown>();
 
 function sealNote(key: Uint8Array, note: unknown): Uint8Array {

@@ -14,7 +14,7 @@ import {
 } from 'rxjs';
 import type { HardState, StorageAction } from '../../lib/action.js';
 import type { Recovered } from '../../lib/config.js';
-import type { LogIndex, LogPosition, NodeId } from '../../lib/position.js';
+import type { LogIndex } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
 import { groupCommit } from './group-commit.js';
 import { MutableLog } from './mutable-log.js';
@@ -37,10 +37,6 @@ export class MemoryDisk<C = unknown, S = unknown> {
   private generation = 0;
   /** Entries up to this index are committed. */
   commitIndex: LogIndex = 0;
-  /** See `lostMark` of `Store`. */
-  lostMark: LogPosition | null = null;
-  /** See `knownPeers` of `Store`. */
-  knownPeers: readonly NodeId[] = [];
   /** What the reducer of a replica made of these entries. */
   marks: ReplayMarks | null = null;
   private readonly held$ = new BehaviorSubject(false);
@@ -70,9 +66,8 @@ export class MemoryDisk<C = unknown, S = unknown> {
     if (this.isInUse) throw lockedDisk();
     this.log = new MutableLog();
     this.hardState = savedPartOf(hardState);
-    this.snapshot = this.lostMark = this.marks = null;
+    this.snapshot = this.marks = null;
     this.commitIndex = 0;
-    this.knownPeers = [];
   }
 
   /** Starts a run, and returns its key for `begin`. */
@@ -180,9 +175,7 @@ export function memoryStore<C, S>(
         return asked$.pipe(groupCommit(write), finalize(crash));
       }),
     noteCommitted: (index) => (disk.commitIndex = index),
-    lostMark: { saved: disk.lostMark, save: async (position) => void (disk.lostMark = position) },
     marks: { saved: disk.marks, note: (marks) => (disk.marks = marks) },
-    knownPeers: { saved: disk.knownPeers, note: (peers) => (disk.knownPeers = peers) },
     erase: (hardState) => {
       disk.erase(hardState);
       run = disk.open();

@@ -6,9 +6,9 @@
  *     head       the newest batch: its number, term and vote, and the range of live records
  *     cluster    the `clusterId` of the newest `hardState`, if that has one
  *     snapshot   the number of its batch, and the snapshot
- *     lost       the `lostMark`, if one was saved
+ *     lost       only read: the position up to which the node had lost its log
  *     committed  the index of a committed entry; it may lag or be missing
- *     peers      the `knownPeers`, if any were noted
+ *     peers      ignored
  *     r number   the number of the previous record, and the entries of one append
  */
 import type { GenericSchema } from 'valibot';
@@ -113,10 +113,6 @@ export function sealHead(head: Head): Uint8Array {
   return seal(headKey, values.encode(head));
 }
 
-export function sealLost({ term, index }: LogPosition): Uint8Array {
-  return seal(lostKey, values.encode({ term, index }));
-}
-
 export function openLost(sealed: Uint8Array, location: string): LogPosition {
   const schema = strictObject({ term: count, index: count });
   return parsed(schema, unseal(lostKey, sealed, location), location);
@@ -176,10 +172,7 @@ export function decoded<T>(decode: () => T, location: string): T {
   }
 }
 
-/**
- * The hint for data that can't be repaired. It asks for a new id, because a node on `loop` would
- * vote under its old id with an empty log.
- */
+/** The hint for data that can't be repaired. It works for each kind of node. */
 export const replaceNode =
   'remove the node from the cluster, and add a node with a new id and an empty storage';
 

@@ -1,5 +1,6 @@
 /** A key-value backend in memory, and a history of writes for it. Tests can change its values. */
-import { byteCodec } from '../../adapters/codec/values.js';
+import { byteCodec, valueCodec } from '../../adapters/codec/values.js';
+import { crc32 } from '../../adapters/codec/checksum.js';
 import { errorMessage } from '../../adapters/errors.js';
 import type { KeyValueBackend, Readable } from '../../adapters/storage/durable-store.js';
 import { openStore } from '../../adapters/storage/durable-store.js';
@@ -10,11 +11,20 @@ import type { Bytes, StoreContent, Write } from '../../adapters/testing/storage-
 import { recoveredContent, nothing, applyWrite } from '../../adapters/testing/storage-model.js';
 import { clusterOf } from '../../lib/cluster-config.js';
 import { emptyEntries, entriesOf } from '../../lib/entries.js';
+import type { LogPosition } from '../../lib/position.js';
 
 export const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex');
 export const unhex = (digits: string) => Uint8Array.from(Buffer.from(digits, 'hex'));
 export const text = (key: string) => new TextEncoder().encode(key);
 export const record = (number: number) => Uint8Array.of(...text('r'), 0, 0, 0, 0, 0, 0, 0, number);
+
+/** The value of the key `lost`, which stores only read. */
+export function sealLost(position: LogPosition): Uint8Array {
+  const body = valueCodec<LogPosition>().encode(position);
+  const checksum = Buffer.alloc(4);
+  checksum.writeUInt32BE(crc32(Buffer.concat([Uint8Array.of(1), text('lost'), body])));
+  return Uint8Array.of(1, ...checksum, ...body);
+}
 
 export class MemoryBackend implements KeyValueBackend {
   /** The keys are in hexadecimal, which sorts like their bytes. */

@@ -15,6 +15,7 @@ import { diskStore } from '../../adapters/storage/disk/disk-store.js';
 import { openStore } from '../../adapters/storage/durable-store.js';
 import { headKey, numberBytes, openHead } from '../../adapters/storage/records.js';
 import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
+import { sealLost } from './memory-backend.js';
 
 type Bytes = Uint8Array;
 
@@ -71,7 +72,7 @@ async function levelFolder(content: Content = {}): Promise<string> {
     },
     { ...place, where: folder },
   );
-  if (content.lost) await store.lostMark?.save(content.lost);
+  if (content.lost) await database.put(Buffer.from('lost'), sealLost(content.lost));
   const write = { type: 'persist', sequence: 1, hardState, ...recoveredOf(content) } as const;
   await lastValueFrom(of(write).pipe(store.storage));
   await store.close();

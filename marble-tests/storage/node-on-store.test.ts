@@ -143,18 +143,14 @@ describe('IndexedDB', () => {
     expect(await holdLock('rxraft left', 'another tab', 60_000)).toMatchObject({ isHeld: true });
   });
 
-  it('keeps the commit index and the known peers of a tab that is simply closed', async () => {
+  it('keeps the commit index of a tab that is simply closed', async () => {
     const open = durable.indexedDb();
     const store = await open();
     store.keepOpen?.();
     await vote(store, { initialVoters }, 1);
     for (const index of [1, 0]) store.noteCommitted?.(index);
-    store.knownPeers?.note(['b']);
     // The browser releases the locks of a closed tab.
     vi.stubGlobal('navigator', { locks: fakeLocks() });
-    expect(await open()).toMatchObject({
-      recovered: { commitIndex: 1 },
-      knownPeers: { saved: ['b'] },
-    });
+    expect(await open()).toMatchObject({ recovered: { commitIndex: 1 } });
   });
 });

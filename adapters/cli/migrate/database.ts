@@ -28,7 +28,7 @@ export async function openDatabase(folder: string): Promise<Database> {
   return database;
 }
 
-export type Content = Pick<Store<Uint8Array, Uint8Array>, 'recovered' | 'marks' | 'lostMark'> & {
+export type Content = Pick<Store<Uint8Array, Uint8Array>, 'recovered' | 'marks'> & {
   readonly owner: Identity;
 };
 

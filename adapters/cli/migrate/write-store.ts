@@ -5,12 +5,10 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { lastValueFrom, of } from 'rxjs';
-import { comparePositions, origin, samePosition } from '../../../lib/position.js';
 import { writeSnapshot } from '../../codec/snapshot-store.js';
 import { byteCodec, DecodeError } from '../../codec/values.js';
 import { isFirstSnapshot, piecesOfFirstSnapshot } from '../../reducer/state/first-snapshot.js';
 import { unpackBatch } from '../../replica/requests/command-log.js';
-import { endOf } from '../../replica/start/start-store.js';
 import type { DiskStore, SnapshotFile } from '../../storage/disk/disk-store.js';
 import { diskStore } from '../../storage/disk/disk-store.js';
 import {
@@ -69,11 +67,9 @@ export async function writeStore(content: Content, target: Target): Promise<void
   await syncFolder(folder);
 }
 
-/** Without `startRules`, such a node would vote although it lacks what it has acknowledged. */
-function rejectLostData({ recovered, lostMark }: Content, where: string): void {
-  const lost = lostMark?.saved ?? null;
-  if (lost === null) return;
-  if (!samePosition(lost, origin) && comparePositions(endOf(recovered), lost) >= 0) return;
+/** The new folder would vote although it lacks what its node has acknowledged. */
+function rejectLostData({ recovered }: Content, where: string): void {
+  if (recovered.lostPosition === undefined && recovered.isCopy !== true) return;
   const text =
     'its node has lost data, and has not caught up yet: run it with its old release first';
   throw new StoreError('missing', where, text);

@@ -188,6 +188,7 @@ describe('a folder', () => {
     const names = (await readdir(folder)).sort();
     expect(names).toEqual([
       'acknowledged',
+      expect.stringMatching(/^identity-/),
       // Entries 9 and 10, the snapshot at 9, entry 11, and the vote.
       ...['log-0000000009', 'log-0000000010', 'log-0000000011', 'log-0000000012'],
       expect.stringMatching(/^snapshot-[0-9a-f]{64}$/),
