@@ -51,18 +51,23 @@ export function networkAcceptance<C, S>(test: Test, setup: Setup<C, S>): void {
 }
 
 function messageAcceptance<C, S>(on: (name: string, body: Body<C, S>) => void): void {
-  on('every kind of message arrives unchanged', async (harness) => {
-    const [a, b] = [harness.start('a'), harness.start('b')];
-    for (const message of harness.everyKind('a')) {
-      await harness.until(() => {
-        a.act({ type: 'sendMessage', to: 'b', message });
-        return b.messages().some(({ type }) => type === message.type);
-      }, `${message.type} arrives`);
-      const received = b.messages().filter(({ type }) => type === message.type);
-      for (const each of received) checkEqual(each, message, message.type);
-    }
-    checkEqual(a.inputs, [], 'the sender receives nothing');
-  });
+  for (const [name, header] of [
+    ['every kind of message arrives unchanged', {}],
+    ['every kind of message keeps its clusterId', { clusterId: 2 ** 52 - 1 }],
+  ] as const) {
+    on(name, async (harness) => {
+      const [a, b] = [harness.start('a'), harness.start('b')];
+      for (const message of harness.everyKind('a').map((each) => ({ ...each, ...header }))) {
+        await harness.until(() => {
+          a.act({ type: 'sendMessage', to: 'b', message });
+          return b.messages().some(({ type }) => type === message.type);
+        }, `${message.type} arrives`);
+        const received = b.messages().filter(({ type }) => type === message.type);
+        for (const each of received) checkEqual(each, message, message.type);
+      }
+      checkEqual(a.inputs, [], 'the sender receives nothing');
+    });
+  }
 
   on('a broadcast reaches every receiver, each with a copy of its own', async (harness) => {
     const [a, b, c] = [harness.start('a'), harness.start('b'), harness.start('c')];
@@ -293,6 +298,7 @@ class Harness<C, S> {
   everyKind(from: NodeId): Message<C>[] {
     const term = 2 ** 53 - 1;
     const [position, generation] = [{ term: 5, index: 2 ** 40 }, 9];
+    const voters = ['a', 'b'];
     const reply = {
       type: 'appendEntriesReply',
       from,
@@ -307,6 +313,7 @@ class Harness<C, S> {
       { type: 'requestVoteCall', from, term, isTransfer: true, lastPosition: position },
       { type: 'requestVoteReply', from, term, voteGranted: true },
       { type: 'removalNotice', from, term, position },
+      { type: 'exclusionNotice', from, term, reason: 'emptied', voters, lastPosition: position },
       { type: 'timeoutNow', from, term },
       { ...reply, refused: false, lastPosition: origin },
       this.append(from, 1),

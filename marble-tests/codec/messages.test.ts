@@ -32,7 +32,7 @@ const entries: fc.Arbitrary<LogEntries<Uint8Array>> = fc
     ),
   );
 const common = { from: id, term: natural };
-const message: fc.Arbitrary<Message<Uint8Array>> = fc.oneof(
+const withoutId: fc.Arbitrary<Message<Uint8Array>> = fc.oneof(
   fc.record(
     { type: fc.constant('preVoteCall'), ...common, round: natural, lastPosition: position },
     plain,
@@ -50,6 +50,16 @@ const message: fc.Arbitrary<Message<Uint8Array>> = fc.oneof(
   fc.record({ type: fc.constant('timeoutNow'), ...common }, plain),
   fc.record({ type: fc.constant('requestVoteReply'), ...common, voteGranted: fc.boolean() }, plain),
   fc.record({ type: fc.constant('removalNotice'), ...common, position }, plain),
+  fc.record(
+    {
+      type: fc.constant('exclusionNotice'),
+      ...common,
+      reason: fc.constantFrom('emptied', 'otherCluster'),
+      voters: fc.uniqueArray(id, { maxLength: 5 }),
+      lastPosition: position,
+    },
+    plain,
+  ),
   fc.record(
     {
       type: fc.constant('appendEntriesCall'),
@@ -72,6 +82,10 @@ const message: fc.Arbitrary<Message<Uint8Array>> = fc.oneof(
     },
     plain,
   ),
+);
+const message = fc.oneof(
+  withoutId,
+  fc.tuple(withoutId, natural).map(([each, clusterId]) => ({ ...each, clusterId })),
 );
 
 /** A frame with this header and tail. */
@@ -98,6 +112,16 @@ const samples: Message<Uint8Array>[] = [
     lastPosition: { term: 2, index: 9 },
   },
   { type: 'timeoutNow', from: 'a', term: 3 },
+  { type: 'timeoutNow', from: 'a', term: 3, clusterId: 2 ** 40 },
+  {
+    type: 'exclusionNotice',
+    from: 'a',
+    term: 3,
+    clusterId: 7,
+    reason: 'otherCluster',
+    voters: ['a', 'b'],
+    lastPosition: { term: 2, index: 9 },
+  },
   { type: 'requestVoteReply', from: 'a', term: 3, voteGranted: false },
   { type: 'removalNotice', from: 'a', term: 3, position: { term: 2, index: 9 } },
   { type: 'preVoteCall', from: 'a', term: 3, round: 4, lastPosition: { term: 2, index: 9 } },
@@ -179,6 +203,17 @@ describe('messageCodec', () => {
         expect(decoded(frame(pack(fields)))).toBeUndefined();
       }
     }
+  });
+
+  it('takes only a safe integer as clusterId, and only node ids as the voters of a notice', () => {
+    expect(decoded(frame(pack([72, 'a', 1, 7])))).toMatchObject({ clusterId: 7 });
+    for (const rest of [[], [-1], [0.5], [2 ** 53], ['7'], [null], [7, 7]]) {
+      expect(decoded(frame(pack([72, 'a', 1, ...rest])))).toBeUndefined();
+    }
+    const notice = (voters: unknown) =>
+      decoded(frame(pack([9, 'a', 1, true, 1, 1]), Uint8Array.from(pack(voters))));
+    expect(notice(['a'])).toMatchObject({ reason: 'emptied', voters: ['a'] });
+    for (const each of ['a', [''], [7], [['a']], null]) expect(notice(each)).toBeUndefined();
   });
 
   it('refuses negative zero', () => {

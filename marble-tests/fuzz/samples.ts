@@ -105,6 +105,16 @@ export const messages: readonly Message<Bytes>[] = [
   { type: 'preVoteCall', from: 'b', term: 5, round: 1, lastPosition: at(5, 8) },
   { type: 'preVoteReply', from: 'b', term: 5, round: 1 },
   { type: 'timeoutNow', from: 'b', term: 5 },
+  { type: 'preVoteCall', from: 'b', term: 5, clusterId: 7, round: 1, lastPosition: at(5, 8) },
+  ...(['emptied', 'otherCluster'] as const).map((reason) => ({
+    type: 'exclusionNotice' as const,
+    from: 'b',
+    term: 5,
+    clusterId: 7,
+    reason,
+    voters: ['b', 'c'],
+    lastPosition: at(5, 8),
+  })),
 ];
 
 /** All pieces of a snapshot as one value. */

@@ -25,7 +25,10 @@ type Options = Partial<ChannelNetworkOptions<readonly string[], number>>;
 let warnings: string[] = [];
 beforeEach(() => {
   warnings = [];
-  vi.spyOn(console, 'warn').mockImplementation((text: string) => warnings.push(text));
+  vi.spyOn(console, 'warn').mockImplementation((text: string) => {
+    // The clock says for whom a node waits.
+    if (!/ waits (for|until) /.test(text)) warnings.push(text);
+  });
 });
 afterEach(async () => {
   vi.useRealTimers();
@@ -37,7 +40,7 @@ afterEach(async () => {
 function start(
   id: string,
   options: Options & Pick<ChannelNetworkOptions<never, never>, 'channels'>,
-  initialVoters = ['a', 'b', 'c'],
+  initialVoters = id === 'c' ? [] : ['a', 'b'],
 ) {
   const { recovered, storage } = memoryStore<readonly string[], number>();
   const reducer = (count: number, text: string) => ({ state: count + 1, result: text });
@@ -50,7 +53,8 @@ function start(
     ...options,
   });
   const priority = id === 'a' ? 1 : 'never';
-  const core = raft({ id, initialVoters, priority, limits: { trailingEntries: 0 }, ...recovered });
+  const initial = initialVoters.length > 0 && { initialVoters };
+  const core = raft({ id, ...initial, priority, limits: { trailingEntries: 0 }, ...recovered });
   const running = loop(core, {
     clock: clock(),
     storage,
@@ -78,9 +82,12 @@ describe('on a Subject', () => {
     bus$ = new Subject();
   });
 
+  /** Two voters, and the learner c, which has not started. */
   async function twoWith(commands: readonly string[]) {
     const [a, b] = [onBus('a'), onBus('b')];
     await pass(3000);
+    const config = { ...clusterOf(['a', 'b']), nonVoters: ['c'] };
+    await Promise.all([a.machine.changeConfig(config), pass(100)]);
     for (const command of commands) await Promise.all([a.machine.dispatch(command), pass(100)]);
     return { a, b };
   }
@@ -92,7 +99,7 @@ describe('on a Subject', () => {
     expect(warnings).toEqual([]);
     await pass(60_000);
     expect(warnings).toEqual([
-      expect.stringMatching(/^rxraft: a has had no answer from b or c for 10 seconds.*relay.*pipe/),
+      expect.stringMatching(/^rxraft: a has had no answer from b for 10 seconds.*relay.*pipe/),
     ]);
     const b = onBus('b');
     await pass(5000);
@@ -188,7 +195,7 @@ it('on a port, a refused snapshot is reported before the leader sends it again',
   await pass(3000);
   for (let count = 0; count < 12; count += 1) await a.machine.dispatch('x');
   await a.machine.changeConfig({ ...clusterOf(['a']), nonVoters: ['b'] });
-  start('b', { channels: portsTo({ a: port('b', 'a') }), snapshots: unreadable }, ['b', 'a']);
+  start('b', { channels: portsTo({ a: port('b', 'a') }), snapshots: unreadable }, []);
   await pass(15_000);
   expect(warnings).toEqual([expect.stringContaining('b drops what a sends')]);
 });
