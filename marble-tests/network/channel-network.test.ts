@@ -207,23 +207,10 @@ describe('what arrives', () => {
     expect(inputs).toHaveLength(1);
   });
 
-  it('from a cluster with other initial voters is refused, if both know theirs (D19)', () => {
-    const [one, other] = [['a', 'b'], ['b']].map((initialVoters) => {
-      const { channel } = nodeA(null, { initialVoters });
-      return channel.posted[0] as unknown as { readonly voters: number };
-    });
-    const { channel, inputs, events } = nodeA('b', { initialVoters: ['b', 'a'] });
-    channel.receive({ ...frame, voters: other?.voters });
-    expect([inputs, events]).toEqual([
-      [],
-      [{ type: 'refused', from: 'b', reason: 'initialVoters' }],
-    ]);
-    channel.receive({ ...frame, voters: one?.voters });
-    channel.receive(frame);
-    expect(inputs).toHaveLength(2);
-    const unknowing = nodeA('b');
-    unknowing.channel.receive({ ...frame, voters: other?.voters });
-    expect(unknowing.inputs).toHaveLength(1);
+  it('is emitted if an older node has added a digest of its voters', () => {
+    const { channel, inputs, events } = nodeA('b');
+    channel.receive({ ...frame, voters: 123_456 });
+    expect([inputs, events]).toEqual([[{ type: 'received', message: call('b') }], []]);
   });
 
   it('is refused if the browser can not deserialize it', () => {
@@ -318,7 +305,8 @@ describe('what is sent', () => {
   it('to several nodes is posted once on a BroadcastChannel, and once per port', () => {
     const bus = nodeA(null);
     bus.action$.next({ type: 'broadcastMessage', to: ['b', 'c'], message: call() });
-    expect(bus.channel.of('message').map(({ to }) => to)).toEqual([['b', 'c']]);
+    // The first one asks for another node with this id.
+    expect(bus.channel.of('message').map(({ to }) => to)).toEqual([['a'], ['b', 'c']]);
     const [b, c] = [new TestChannel(), new TestChannel()];
     const both = nodeA(null, { channels: merge(portsTo({ b, c }), NEVER) });
     both.action$.next({ type: 'broadcastMessage', to: ['b', 'c'], message: call() });

@@ -11,6 +11,7 @@ import { PacedSender } from './pacing.js';
 import { transferSnapshot } from './snapshot.js';
 import type { PeerStreams } from './streams.js';
 import { ChannelStreams } from './streams.js';
+import { TwinCheck } from './twins.js';
 
 export interface ChannelNetwork<C, S> extends OperatorFunction<
   NetworkAction<C, S>,
@@ -29,11 +30,15 @@ export function networkOnChannels<C, S>(
   const streams = new ChannelStreams();
   const network = networkOperator<C, S>({ codec, maxFrameBytes, onEvent }, (report) => {
     const sender = new PacedSender(settings, report, codec);
+    const twins = new TwinCheck(sender, settings);
     const detach = streams.attach(sender);
     return {
-      send: (to, bytes, message) => sender.sendMessage(to, bytes, message),
+      send: (to, bytes, message) => {
+        twins.onSent(message);
+        sender.sendMessage(to, bytes, message);
+      },
       transfer: (install) => transferSnapshot(install, sender, settings, report, onUnsendable),
-      input$: listen(sender, streams, settings, report),
+      input$: listen(sender, streams, twins, settings, report),
       close: () => {
         detach();
         sender.close();

@@ -32,6 +32,9 @@ export type { WebSocketChannelOptions } from './websocket-channel.js';
  * actions complete or it is unsubscribed. Throws a RangeError for an option out of range, and a
  * ConfigError if `snapshots` is no codec.
  *
+ * If two nodes with one id meet on a channel to all nodes, one errors with a ConfigError: the one
+ * that has shown less of the log, or else the one that has started later.
+ *
  *     actions          -m-----i------|      m: sendMessage, i: installSnapshot
  *     inputs           ---r-------s--|      r: received, s: snapshotSent
  *

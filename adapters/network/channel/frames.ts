@@ -20,8 +20,6 @@ export interface Envelope {
   readonly cluster: string;
   readonly from: NodeId;
   readonly to: readonly NodeId[];
-  /** A digest of the cluster's initial voters, if the sender knows them. */
-  readonly voters?: number;
 }
 
 /** `ask` is a number that the receiver returns in an `answer`, when it has read the frame. */
@@ -61,7 +59,7 @@ export type Content =
 
 export type Frame = Envelope & Content;
 
-const natural = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+export const natural = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const nodeId = v.pipe(
   v.string(),
   v.check((id) => validateNodeId(id) === null),
@@ -72,6 +70,7 @@ const envelope = {
   cluster: v.pipe(v.string(), v.maxLength(maxNameLength)),
   from: nodeId,
   to: v.pipe(v.array(nodeId), v.maxLength(maxReceivers)),
+  // Older nodes may send it. It is not used.
   voters: v.exactOptional(natural),
 };
 const frameSchema = v.variant('type', [
@@ -113,13 +112,11 @@ export function frameOf(data: unknown): Frame | Extract<HandshakeFault, 'malform
  * BroadcastChannel, every node receives the frames for the others. `peer` is null there.
  */
 export function validateFrame(
-  { cluster, from, to, type, voters }: Frame,
-  own: { readonly cluster: string; readonly id: NodeId; readonly voters: number | null },
+  { cluster, from, to, type }: Frame,
+  own: { readonly cluster: string; readonly id: NodeId },
   peer: NodeId | null,
 ): HandshakeFault | 'elsewhere' | null {
   if (cluster !== own.cluster) return 'cluster';
-  // With other initial voters, the first entry of the log differs: they are two clusters.
-  if (voters !== undefined && own.voters !== null && voters !== own.voters) return 'initialVoters';
   if (from === own.id || (peer !== null && from !== peer)) return 'sender';
   if (type === 'hello' || to.includes(own.id)) return null;
   return peer === null ? 'elsewhere' : 'receiver';

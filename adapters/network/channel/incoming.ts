@@ -12,11 +12,13 @@ import type { Channel, ChannelSettings, PeerChannel } from './options.js';
 import type { ChannelSender } from './outgoing.js';
 import { partBytes, PartReader } from './parts.js';
 import type { ChannelStreams } from './streams.js';
+import type { TwinCheck } from './twins.js';
 
 /** A newer channel replaces an older one to the same peer. Unsubscribing removes all listeners. */
 export function listen<C, S>(
   sender: ChannelSender,
   streams: ChannelStreams,
+  twins: TwinCheck,
   settings: ChannelSettings<C, S>,
   report: (event: NetworkEvent) => void,
 ): Observable<NetworkInput<C, S>> {
@@ -27,7 +29,10 @@ export function listen<C, S>(
       const frame = subscriber.closed ? null : read(data, peer);
       if (frame === null) return;
       const { from, type } = frame;
-      if (type === 'hello') {
+      if (from === settings.id) {
+        const error = twins.onFrame(channel, frame);
+        if (error !== null) subscriber.error(error);
+      } else if (type === 'hello') {
         sender.reset(from);
       } else if (type === 'answer') {
         sender.onAnswer(from, frame.ask);
@@ -60,6 +65,7 @@ export function listen<C, S>(
       subscriber.add(listener);
       channel.start?.();
       sender.add(added);
+      if (peer === null) twins.ask(channel);
     };
     const error = (cause: unknown): void => subscriber.error(cause);
     subscriber.add(settings.channels.subscribe({ next: add, error }));
@@ -135,6 +141,12 @@ function frameReader<C, S>(
       return null;
     }
     const fault = validateFrame(frame, settings, peer);
+    if (fault === 'sender' && peer === null) {
+      // An echo, or a frame of another run with this id. Those of `twins.ts` are no fault.
+      const { from, to } = frame;
+      if (!to.includes(from)) report({ type: 'refused', from, reason: fault });
+      return frame;
+    }
     if (fault !== null) {
       if (fault !== 'elsewhere') report({ type: 'refused', from: frame.from, reason: fault });
       return null;

@@ -3,7 +3,6 @@ import type { Observable, SchedulerLike } from 'rxjs';
 import { asyncScheduler } from 'rxjs';
 import type { NodeId } from '../../../lib/position.js';
 import type { Codec } from '../../codec/values.js';
-import { crc32 } from '../../codec/checksum.js';
 import type { NetworkEvent } from '../network.js';
 import { checkNetworkSettings } from '../network.js';
 
@@ -37,12 +36,6 @@ export interface ChannelNetworkOptions<C, S> {
    * preferred over one to all nodes. If this stream errors, the network errors.
    */
   readonly channels: Observable<PeerChannel>;
-  /**
-   * The voters that the cluster started with, regardless of later changes. Frames of peers
-   * with other initial voters are refused, even if the cluster has the same name. Default: not
-   * checked.
-   */
-  readonly initialVoters?: readonly NodeId[] | undefined;
   readonly commands: Codec<C>;
   /** Encodes the data of a snapshot. Give the store the same codec. */
   readonly snapshots: Codec<S>;
@@ -79,11 +72,7 @@ export interface ChannelNetworkOptions<C, S> {
 }
 
 /** The options with their defaults. */
-export type ChannelSettings<C, S> = Required<
-  Omit<ChannelNetworkOptions<C, S>, 'onEvent' | 'initialVoters'>
-> & {
-  /** A digest of the initial voters, or null. */
-  readonly voters: number | null;
+export type ChannelSettings<C, S> = Required<Omit<ChannelNetworkOptions<C, S>, 'onEvent'>> & {
   readonly onEvent?: (event: NetworkEvent) => void;
 };
 
@@ -93,7 +82,6 @@ export function channelSettingsOf<C, S>(
 ): ChannelSettings<C, S> {
   const settings: ChannelSettings<C, S> = {
     ...options,
-    voters: options.initialVoters === undefined ? null : digestOf(options.initialVoters),
     maxFrameBytes: options.maxFrameBytes ?? 16 << 20,
     maxBufferedBytes: options.maxBufferedBytes ?? 32 << 20,
     maxBufferedFrames: options.maxBufferedFrames ?? 1024,
@@ -106,11 +94,4 @@ export function channelSettingsOf<C, S>(
   };
   checkNetworkSettings(settings, { probeMs: settings.probeMs });
   return settings;
-}
-
-/**
- * A checksum is enough: it detects mistakes, and a script that can post on a channel can also lie.
- */
-function digestOf(voters: readonly NodeId[]): number {
-  return crc32(new TextEncoder().encode(JSON.stringify([...voters].sort())));
 }

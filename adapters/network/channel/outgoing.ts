@@ -124,9 +124,8 @@ export class ChannelSender {
 
   /** Returns false if the channel is closed. */
   post(channel: Channel, to: readonly NodeId[], content: Content): boolean {
-    const { cluster, id, voters } = this.settings;
-    const known = voters === null ? {} : { voters };
-    const envelope: Envelope = { rxraft: frameVersion, cluster, from: id, to, ...known };
+    const { cluster, id } = this.settings;
+    const envelope: Envelope = { rxraft: frameVersion, cluster, from: id, to };
     try {
       channel.postMessage({ ...envelope, ...content });
       return true;

@@ -1,0 +1,18 @@
+/** A run is one subscription of a node's network. Two runs of one id must not work together. */
+import { ConfigError } from '../../lib/config.js';
+import type { NodeId } from '../../lib/position.js';
+
+/** Not from the option `random`: two runs of one program may have the same seed. */
+export function newRunId(): number {
+  const [high = 0, low = 0] = crypto.getRandomValues(new Uint32Array(2));
+  return 2 ** 52 + (high >>> 12) * 2 ** 32 + low;
+}
+
+/** Ends the run that must give way. */
+export function runsTwice(id: NodeId): ConfigError {
+  const text =
+    `${id} already runs in another process or page, so this one has ended. To add a node, give ` +
+    'it a new id and an empty storage, start it without initialVoters, and make it a learner. ' +
+    `To move ${id}, stop the other one first, and take its storage along`;
+  return new ConfigError('id', text);
+}
