@@ -152,6 +152,8 @@ export type HandshakeFault =
   | 'history'
   /** The id of the peer has a newer incarnation. */
   | 'replaced'
+  /** An older process with the id of the peer is connected. */
+  | 'duplicate'
   /** The connection is for another node, whose address has changed. */
   | 'receiver'
   /** The peer has this node's id, or its address is not known here. */

@@ -3,7 +3,7 @@
  * which cluster, and for what use. Control frames are text, messages and snapshot chunks are
  * binary.
  *
- *     dials      ["rxraft", 2, cluster, from, to, use, token, voters, { incarnation, history }?]
+ *     dials      ["rxraft", 2, cluster, from, to, use, token, voters, lineage?, run?]
  *     accepts    ["rxraft", 2, cluster, id]
  *     rejects    ["refused", reason], and closes
  *
@@ -20,6 +20,7 @@ import type { HandshakeFault, Lineage } from '../network.js';
 import { maxNameLength } from '../network.js';
 import { peerPath } from './connection.js';
 import type { LinkSettings } from './options.js';
+import type { Run } from './twins.js';
 
 /**
  * The hello carries the sender's newest version, and the welcome the lower of the two nodes'. So
@@ -39,6 +40,7 @@ export interface Hello {
   /** A digest of the cluster's initial voters, or empty if the sender does not know them. */
   readonly voters: string;
   readonly lineage?: Lineage | undefined;
+  readonly run?: Run | undefined;
 }
 
 export const maxControlFrameBytes = 4096;
@@ -60,10 +62,9 @@ const helloSchema = v.looseTuple([
   text,
   text,
 ]);
-const lineageSchema = v.object({
-  incarnation: v.pipe(v.number(), v.safeInteger(), v.minValue(0)),
-  history: v.nullable(text),
-});
+const natural = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const lineageSchema = v.object({ incarnation: natural, history: v.nullable(text) });
+const runSchema = v.object({ id: natural, startedAt: natural, ageMs: natural });
 const welcomeSchema = v.strictTuple([v.literal(name), v.literal(protocolVersion), text, nodeId]);
 const faults = {
   malformed: 'malformed',
@@ -72,6 +73,7 @@ const faults = {
   initialVoters: 'initialVoters',
   history: 'history',
   replaced: 'replaced',
+  duplicate: 'duplicate',
   receiver: 'receiver',
   sender: 'sender',
   token: 'token',
@@ -93,8 +95,8 @@ export function announcedAddress(url = ''): string | undefined {
 }
 
 export function encodeHello(hello: Hello): string {
-  const { cluster, from, to, use, token, voters, lineage } = hello;
-  const more = lineage ? [lineage] : [];
+  const { cluster, from, to, use, token, voters, lineage, run } = hello;
+  const more = run ? [lineage ?? null, run] : lineage ? [lineage] : [];
   return JSON.stringify([name, protocolVersion, cluster, from, to, use, token, voters, ...more]);
 }
 
@@ -103,7 +105,7 @@ export function decodeHello(frame: Uint8Array, isBinary: boolean): Hello | Hands
   if (versionOf(json) < protocolVersion) return 'version';
   const parsed = v.safeParse(helloSchema, json);
   if (!parsed.success) return 'malformed';
-  const [, , cluster, from, to, use, token, voters, lineage] = parsed.output;
+  const [, , cluster, from, to, use, token, voters, lineage, run] = parsed.output;
   return {
     cluster,
     from,
@@ -112,6 +114,7 @@ export function decodeHello(frame: Uint8Array, isBinary: boolean): Hello | Hands
     token,
     voters,
     ...(v.is(lineageSchema, lineage) && { lineage }),
+    ...(v.is(runSchema, run) && { run }),
   };
 }
 

@@ -25,11 +25,13 @@ import type { Connection } from './arrival.js';
 import { arrivalOf } from './arrival.js';
 import { pulse } from './connection.js';
 import type { Group } from './group.js';
-import type { Hello } from './handshake.js';
+import type { Hello, Use } from './handshake.js';
 import { announcedAddress, encodeWelcome, validateHello } from './handshake.js';
 import type { OpenedSocket, PeerSocket, Settings } from './options.js';
 import { SnapshotConnection, SnapshotReceiver } from './snapshot.js';
 import { socketCodec } from './socket-codec.js';
+import type { Caller } from './twins.js';
+import { isTwinOf } from './twins.js';
 
 /** Its bytes, and whether it is binary. */
 type Frame = readonly [Uint8Array, boolean];
@@ -40,7 +42,8 @@ const tooLongCode = 'WS_ERR_UNSUPPORTED_MESSAGE_LENGTH';
 /**
  * Returns a function that emits what arrives on an accepted connection. A fault of the peer is
  * reported, and never errors the stream. A new connection of a peer for the same use closes the
- * older one. Unsubscribing closes the connection, unless it may be for another group.
+ * older one, unless `twins.ts` refuses it. Unsubscribing closes the connection, unless it may be
+ * for another group.
  */
 export function acceptor<C, S>(
   group: Group,
@@ -48,11 +51,11 @@ export function acceptor<C, S>(
   receiver: SnapshotReceiver<S>,
 ): (opened: PeerSocket) => Observable<NetworkInput<C, S>> {
   const { report, scheduler, handshakeTimeoutMs } = settings;
-  const newest = new Map<string, Subscriber<NetworkInput<C, S>>>();
+  const newest = new Map<string, Accepted>();
   return (opened) =>
     defer(() => {
       const connection = opened as Connection;
-      const { request } = connection;
+      const { socket, request } = connection;
       const arrival = arrivalOf(connection);
       const reject = (from: NodeId | null, reason: HandshakeFault): Observable<never> => {
         const address = reason === 'sender' && announcedAddress(request.url);
@@ -77,8 +80,16 @@ export function acceptor<C, S>(
           const check = settings.lineage?.checkOf(hello.from, lineage) ?? (() => null);
           const fault = isForeign ? 'certificate' : (validateHello(hello, settings) ?? check());
           if (fault !== null) return reject(hello.from, fault);
-          arrival.accept();
-          return inputsOf(connection, hello, { newest, receiver }, settings).pipe(
+          const caller = { socket, run: hello.run, at: scheduler.now() };
+          const holder = settings.run ? newest.get(keyOf('messages', hello.from)) : undefined;
+          return isTwinOf(holder, caller, settings).pipe(
+            switchMap((isTwin) => {
+              // A node that names no run can't read the reason `duplicate`.
+              if (isTwin) return reject(hello.from, hello.run ? 'duplicate' : 'sender');
+              if (socket.readyState === WebSocket.CLOSED) return EMPTY;
+              arrival.accept();
+              return inputsOf(connection, hello, caller, { newest, receiver }, settings);
+            }),
             // The peer learns the reason when it dials again.
             map((input) => (check() === null ? input : null)),
             takeWhile((input) => input !== null),
@@ -88,10 +99,18 @@ export function acceptor<C, S>(
     });
 }
 
+interface Accepted extends Caller {
+  readonly close: () => void;
+}
+
+function keyOf(use: Use, from: NodeId): string {
+  return `${use} ${from}`;
+}
+
 /** What the connections of a node have in common. */
-interface Shared<C, S> {
+interface Shared<S> {
   /** The newest connection of each peer for each use. */
-  readonly newest: Map<string, Subscriber<NetworkInput<C, S>>>;
+  readonly newest: Map<string, Accepted>;
   readonly receiver: SnapshotReceiver<S>;
 }
 
@@ -99,15 +118,16 @@ interface Shared<C, S> {
 function inputsOf<C, S>(
   { socket, request }: Connection,
   { from, use }: Hello,
-  { newest, receiver }: Shared<C, S>,
+  caller: Caller,
+  { newest, receiver }: Shared<S>,
   settings: Settings<C, S>,
 ): Observable<NetworkInput<C, S>> {
   const { report, cluster, id } = settings;
   return new Observable((subscriber) => {
-    const key = `${use} ${from}`;
-    newest.get(key)?.complete();
-    newest.set(key, subscriber);
+    const key = keyOf(use, from);
     const complete = (): void => subscriber.complete();
+    newest.get(key)?.close();
+    newest.set(key, { ...caller, close: complete });
     const drop = (reason: DropCause, cause: string): void =>
       report({ type: 'dropped', from, reason, cause });
     const onFrame =
@@ -115,7 +135,7 @@ function inputsOf<C, S>(
         ? messageReader(from, drop, socket, settings, subscriber)
         : snapshotReader(from, drop, socket, new SnapshotConnection(receiver), subscriber);
     subscriber.add(() => {
-      if (newest.get(key) === subscriber) newest.delete(key);
+      if (newest.get(key)?.socket === socket) newest.delete(key);
       socket.terminate();
     });
     socket.on('close', complete);

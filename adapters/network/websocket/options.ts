@@ -11,6 +11,7 @@ import type { Codec } from '../../codec/values.js';
 import type { SnapshotStore } from '../../codec/snapshot-store.js';
 import type { LineageCheck, NetworkEvent } from '../network.js';
 import { checkNetworkSettings } from '../network.js';
+import type { Run } from './twins.js';
 
 /** The used part of a WebSocket of `ws`, so that callers do not need its types. */
 export interface OpenedSocket extends Pick<EventEmitter, 'off' | 'on' | 'once'> {
@@ -145,6 +146,8 @@ export type LinkSettings = Omit<Settings<unknown, unknown>, 'commands' | 'snapsh
 export interface Settings<C, S> extends Defaulted<C, S> {
   /** Never throws. */
   readonly report: (event: NetworkEvent) => void;
+  /** Null with a `lineage`, which has its own rules for two processes with one id. */
+  readonly run: { readonly describe: () => Run; readonly end: () => void } | null;
 }
 
 export const defaultMaxFrameBytes = 16 << 20;

@@ -38,7 +38,7 @@ export function dial(
   use: Use,
   settings: LinkSettings,
 ): Observable<WebSocket> {
-  const { cluster, id, token, tls, voters, handshakeTimeoutMs, scheduler } = settings;
+  const { cluster, id, token, tls, voters, run, handshakeTimeoutMs, scheduler } = settings;
   const hello = { cluster, from: id, to, use, token, voters, lineage: settings.lineage?.own() };
   return new Observable<readonly [WebSocket, Socket | undefined]>((subscriber) => {
     const socket = openSocket(`${address}${announcingPath(settings.address)}`, [], tls?.dial(to), {
@@ -59,11 +59,12 @@ export function dial(
       // A distant peer has taken up to three round trips by now.
       limit.unsubscribe();
       limit = startLimit();
-      socket.send(encodeHello(hello));
+      socket.send(encodeHello({ ...hello, run: run?.describe() }));
     });
     socket.once('message', (data, isBinary) => {
       limit.unsubscribe();
       const fault = validateWelcome(hello, data as Buffer, isBinary);
+      if (fault === 'duplicate') run?.end();
       if (fault !== null) fail(`refused: ${fault}`);
       else subscriber.next([socket, wire]);
     });

@@ -6,7 +6,7 @@
 import type { IncomingMessage, Server } from 'node:http';
 
 import type { OperatorFunction } from 'rxjs';
-import { finalize, mergeMap, Observable, share } from 'rxjs';
+import { finalize, mergeMap, Observable, share, Subject } from 'rxjs';
 import type { NetworkAction } from '../../../lib/action.js';
 import type { NetworkInput } from '../../../lib/input.js';
 import type { NodeId } from '../../../lib/position.js';
@@ -18,8 +18,10 @@ import type { Codec } from '../../codec/values.js';
 import type { Reports } from '../lasting-faults.js';
 import { withWarnings } from '../lasting-faults.js';
 import { networkOperator } from '../network.js';
+import { runsTwice } from '../runs.js';
 import { Group, joinServer, serverOfSockets } from './group.js';
 import { acceptor } from './incoming.js';
+import { onlyLocalPeers } from './loopback.js';
 import type { Defaulted, PeerSocket, Settings, WebsocketNetworkOptions } from './options.js';
 import { defaultMaxFrameBytes, settingsOf } from './options.js';
 import type { PeerLink } from './outgoing.js';
@@ -27,6 +29,7 @@ import { peerLink } from './outgoing.js';
 import { peerSockets } from './peer-route.js';
 import { SnapshotReceiver, transferSnapshot } from './snapshot.js';
 import { socketCodec } from './socket-codec.js';
+import { startRun } from './twins.js';
 
 export { EntryTooLarge } from '../../codec/messages.js';
 export type { HandshakeFault, NetworkEvent, UnsentReason } from '../network.js';
@@ -37,6 +40,8 @@ export type { OpenedSocket, PeerSocket, WebsocketNetworkOptions } from './option
  * never error the stream. An error of `sockets` or of `onEvent`, a command that can't be encoded
  * and an entry that is larger than a frame (`EntryTooLarge`) do. All connections are closed when
  * the actions complete or it is unsubscribed. Throws a RangeError for an option out of range.
+ *
+ * It errors with a ConfigError if a peer is connected to an older process with this node's id.
  *
  *     actions          -m-----i------|      m: sendMessage, i: installSnapshot
  *     inputs           ---r-------s--|      r: received, s: snapshotSent
@@ -79,7 +84,10 @@ function networkOnSockets<C, S>(
   const { commands, maxFrameBytes } = defaulted;
   const codec = socketCodec(commands);
   return networkOperator({ codec, maxFrameBytes, onEvent }, (report) => {
-    const settings: Settings<C, S> = { ...defaulted, report };
+    const end$ = new Subject<never>();
+    const end = (): void => end$.error(runsTwice(defaulted.id));
+    const run = defaulted.lineage ? null : { describe: startRun(defaulted.scheduler), end };
+    const settings: Settings<C, S> = { ...defaulted, report, run };
     const receiver = new SnapshotReceiver(settings.snapshots, settings.maxSnapshotBytes);
     return {
       ...peerLinks(settings),
@@ -91,6 +99,7 @@ function networkOnSockets<C, S>(
           finalize(() => void receiver.close().catch(() => undefined)),
         );
         subscriber.add(joinServer(group));
+        subscriber.add(end$.subscribe({ error: (error: unknown) => subscriber.error(error) }));
         input$.subscribe(subscriber);
       }),
     };
@@ -98,7 +107,8 @@ function networkOnSockets<C, S>(
 }
 
 const silenceCauses =
-  'Check that they run at the addresses of the option peers, with the same cluster, token and tls';
+  'Check that they run at the addresses of the option peers, with the same cluster, token and ' +
+  'tls. On other machines, their acceptPeers needs isPeer';
 
 function snapshotStoreOf<S>(given: Codec<S> | SnapshotStore<S>): SnapshotStore<S> {
   const isCodec = 'encode' in Object(given) && !('describe' in given);
@@ -149,14 +159,24 @@ export interface AcceptPeersOptions {
    * `maxFrameBytes`. It must be the same for all `acceptPeers` on one server.
    */
   readonly maxPayload?: number;
-  /** Whether the sender is a node: others can't open a connection. Default: always true. */
+  /**
+   * Whether the sender is a node: others can't open a connection. Default: it connects over
+   * loopback or a Unix socket, as a proxy on this machine also does. The first refusal of the
+   * default is a warning on the console.
+   */
   readonly isPeer?: (request: IncomingMessage) => boolean;
+  /**
+   * Without `isPeer`, admits all machines. Unless the network has `tls` or a `token`, each of them
+   * can then pose as a node, and change the data. Default false.
+   */
+  readonly insecure?: boolean;
 }
 
 /**
- * The WebSockets that peers open on the path `/peer` of an HTTP server. Requests with an `Origin`
- * header are refused, because they come from a web page. Never completes. All subscribers on one
- * server share the connections, which close when the last one unsubscribes.
+ * The WebSockets that peers open on the path `/peer` of an HTTP server. Other machines need the
+ * option `isPeer` or `insecure`. Requests with an `Origin` header are refused, because they come
+ * from a web page. Never completes. All subscribers on one server share the connections, which
+ * close when the last one unsubscribes.
  *
  * Several groups can run on one port. Give each `websocketNetwork` its own `cluster`, and either
  * the same `acceptPeers(server)` or one each. `examples/groups.mjs` routes keys to such groups.
@@ -173,8 +193,10 @@ export interface AcceptPeersOptions {
  */
 export function acceptPeers(
   server: Server,
-  { maxPayload = defaultMaxFrameBytes, isPeer = () => true }: AcceptPeersOptions = {},
+  options: AcceptPeersOptions = {},
 ): Observable<PeerSocket> {
+  const { maxPayload = defaultMaxFrameBytes, insecure } = options;
+  const isPeer = options.isPeer ?? (insecure === true ? () => true : onlyLocalPeers());
   const socket$ = peerSockets(server, maxPayload, isPeer).pipe(share());
   serverOfSockets.set(socket$, server);
   return socket$;

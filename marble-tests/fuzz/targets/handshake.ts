@@ -19,6 +19,7 @@ const hello: Hello = {
 };
 const seeds: readonly unknown[] = [
   JSON.parse(encodeHello(hello)),
+  JSON.parse(encodeHello({ ...hello, run: { id: 7, startedAt: 8, ageMs: 9 } })),
   ['rxraft', 2, 'ours', 'a'],
   ['refused', 'cluster'],
 ];
