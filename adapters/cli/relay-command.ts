@@ -31,6 +31,7 @@ interface RelayFlags {
   readonly listen: string;
   readonly origin?: string;
   readonly limit?: string;
+  readonly insecure?: true;
 }
 
 const limitsHelp = Object.entries(defaultLimits).map(([name, value]) => `  ${name}=${value}`);
@@ -50,6 +51,7 @@ export function addRelayCommand(program: Command): void {
     .option('--listen <host:port>', 'address for the pages', defaultListen)
     .option('--origin <origin,…>', 'web pages that may connect (on loopback: also all local ones)')
     .option('--limit <name=number,…>', 'change limits')
+    .option('--insecure', 'allow other machines to enter any room')
     .addHelpText('after', help)
     .action(async (flags: RelayFlags) => {
       const { relay } = await import('../relay/relay.js');
@@ -64,13 +66,14 @@ export function addRelayCommand(program: Command): void {
     });
 }
 
-function relayOptions({ listen, origin, limit }: RelayFlags): RelayOptions {
+function relayOptions({ listen, origin, limit, insecure }: RelayFlags): RelayOptions {
   const limits = (limit?.split(',') ?? []).map((item): [string, number] => {
     const [, name = item, digits] = /^(\w+)=(\d+)$/.exec(item) ?? [];
     if (digits !== undefined) return [name, Number(digits)];
     throw new UsageError(`--limit: write ${JSON.stringify(item)} as in rooms=100`);
   });
-  return { listen, origins: origin?.split(',') ?? [], limits: Object.fromEntries(limits) };
+  const origins = origin?.split(',') ?? [];
+  return { listen, origins, insecure: insecure === true, limits: Object.fromEntries(limits) };
 }
 
 /** Names the flag instead of the option. */

@@ -32,7 +32,8 @@ export interface RelayOptions {
   readonly origins?: readonly string[];
   /**
    * Gets the HTTP request of each new connection, and decides which room the client enters. It may
-   * be async. Default: each client enters the room of its URL path.
+   * be async. Default: each client enters the room of its URL path, and the relay must listen on
+   * loopback or a Unix socket, unless `insecure` is set.
    *
    * - A text that is not empty: the client enters the room of that name.
    * - `true`: the client enters the room of its URL path, without the query.
@@ -41,6 +42,11 @@ export interface RelayOptions {
    *   event `refused`, and not to the client.
    */
   readonly admit?: (request: IncomingMessage) => Admission | PromiseLike<Admission>;
+  /**
+   * Lets a relay without `admit` listen on a public address. Each program that reaches the port can
+   * then enter any room, read its data, and pose as any member. Default false.
+   */
+  readonly insecure?: boolean;
   readonly limits?: Partial<RelayLimits>;
   /** For pings, the pace of rooms and the timeout of `admit`. Default: the event loop. */
   readonly scheduler?: SchedulerLike;

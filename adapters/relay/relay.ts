@@ -6,8 +6,8 @@ import type { Subscriber } from 'rxjs';
 import { Observable } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
 import { currentScheduler } from '../clock/turn-scheduler.js';
+import { isFromThisMachine, isLoopbackAddress } from '../network/websocket/loopback.js';
 import { claimPath, pathsBelow } from '../network/websocket/upgrade.js';
-import { isLoopback } from '../rpc/address.js';
 import type { Address } from '../server/listen.js';
 import { backlog, httpTimeouts, ListenError } from '../server/listen.js';
 import type { RelayEvent } from './events.js';
@@ -29,6 +29,9 @@ export type { Admission, RelayLimits, RelayOptions } from './options.js';
  * Unsubscribing closes all connections, and leaves your `server` open. It errors with a ListenError
  * if it can't listen, and with a ConfigError if the paths on `server` collide. Throws a ConfigError
  * for an invalid option.
+ *
+ * On a public address, it needs `admit` or `insecure`. Otherwise it throws a ConfigError for
+ * `listen`, and errors with one when your `server` listens.
  *
  * A refused client gets the HTTP status 403 for its origin, 401 from `admit`, 500 if `admit`
  * throws, 429 beyond `connectionsPerAddress`, and 503 at the other limits. A frame that is too long
@@ -52,8 +55,12 @@ export type { Admission, RelayLimits, RelayOptions } from './options.js';
  */
 export function relay(options: RelayOptions = {}): Observable<RelayEvent> {
   checkOptions(options);
-  const { origins = [], path, admit = () => true } = options;
+  const { origins = [], path } = options;
+  const isLocalOnly = options.admit === undefined && options.insecure !== true;
+  // A server that gets its connections from another one has no address to check.
+  const admit = options.admit ?? (isLocalOnly ? isFromThisMachine : () => true);
   const address = listenAddressOf(options.listen);
+  if (isLocalOnly && !isLoopbackAddress(address.host)) throw openToAll('listen', address);
   const limits = relayLimitsOf(options.limits);
   return new Observable((subscriber) => {
     const server = options.server ?? ownServer(address, subscriber);
@@ -75,12 +82,24 @@ export function relay(options: RelayOptions = {}): Observable<RelayEvent> {
     subscriber.add(() => rooms.stop());
     if (path === undefined) refuseOtherEndpoints(server, subscriber);
     const onListening = (): void => {
+      const bound = server.address();
+      if (isLocalOnly && typeof bound === 'object' && bound !== null && !isOnLoopback(server)) {
+        subscriber.error(openToAll('server', { host: bound.address, port: bound.port }));
+      }
       subscriber.next({ type: 'listening', url: urlOf(server, path ?? '') });
     };
     server.on('listening', onListening);
     subscriber.add(() => server.off('listening', onListening));
     if (server.listening) onListening();
   });
+}
+
+function openToAll(option: string, { host, port }: Address): ConfigError {
+  const text =
+    `each program that reaches ${joined(host, port)} could enter any room. Give relay() the ` +
+    'option admit, or listen on 127.0.0.1. If the path of a room is enough to protect it, allow ' +
+    'this with --insecure or the option insecure';
+  return new ConfigError(option, text);
 }
 
 /** Opens a server that ends with the subscriber. */
@@ -127,7 +146,7 @@ function refuseOtherEndpoints(server: Server, subscriber: Subscriber<RelayEvent>
 
 function isOnLoopback(server: Server): boolean {
   const address = server.address();
-  return typeof address === 'object' && address !== null && isLoopback({ host: address.address });
+  return typeof address === 'object' && address !== null && isLoopbackAddress(address.address);
 }
 
 function urlOf(server: Server, path: string): string {

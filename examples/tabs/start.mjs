@@ -1,4 +1,7 @@
-/** `npm run example:tabs -- [[HOST:]PORT]`: serves the page and its relay at one port. */
+/**
+ * `npm run example:tabs -- [[HOST:]PORT] [--insecure]`: serves the page and its relay at one port.
+ * A host that other machines can reach needs `--insecure`.
+ */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { basename, extname } from 'node:path';
@@ -10,7 +13,9 @@ function fail(cause) {
   process.exit(1);
 }
 
-const given = process.argv.slice(2).join(' ') || '8080';
+const words = process.argv.slice(2);
+const insecure = words.includes('--insecure');
+const given = words.filter((word) => word !== '--insecure').join(' ') || '8080';
 const [, host = '127.0.0.1', port] = /^(?:--serve=)?(?:(\S+):)?(\d+)$/.exec(given) ?? [];
 if (!(port < 2 ** 16)) fail(`"${given}" is not a port`);
 
@@ -38,5 +43,10 @@ await once(server.listen(port, host.replace(/[[\]]/g, '')), 'listening').catch((
 // Browsers offer Web Locks, which the store needs, only on loopback or with https.
 const hosts = [host, '127.0.0.1', 'localhost'].filter((each) => each !== '0.0.0.0');
 const origins = hosts.map((each) => new URL(`http://${each}:${server.address().port}`).origin);
-relay({ server, origins }).subscribe();
+relay({ server, origins, insecure }).subscribe({
+  error: ({ message }) => {
+    console.error(message);
+    process.exit(1);
+  },
+});
 console.log(`Open ${origins[0]}/ to begin a mosaic. Ctrl-C stops the page and its relay.`);

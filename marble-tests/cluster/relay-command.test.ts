@@ -70,6 +70,7 @@ it('explains a port in use', async () => {
 
 it.each([
   ['--listen', '8081', 'is not an address'],
+  ['--listen', '0.0.0.0:8081', 'could enter any room.* --insecure'],
   ['--origin', 'game.example', 'is not an origin'],
   ['--limit', 'rooms', 'as in rooms=100'],
   ['--limit', 'room=1', 'is not one of'],
@@ -77,6 +78,13 @@ it.each([
   const { code, stderr } = await new Run(['relay', flag, value]).ended;
   expect(code).toBe(2);
   expect(stderr).toMatch(new RegExp(`^rxraft: ${flag}: .*${hint}`));
+});
+
+it('takes a public address with --insecure', async () => {
+  // The port is taken on loopback, so the relay gets as far as listening, and opens nothing.
+  const address = (await start('relay')).url.replace('ws://127.0.0.1', '0.0.0.0');
+  const { stderr } = await new Run(['relay', '--listen', address, '--insecure']).ended;
+  expect(stderr).toContain(`${address} is in use`);
 });
 
 it('the relay of the example takes a port and an origin', async () => {

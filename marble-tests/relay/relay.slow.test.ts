@@ -117,9 +117,56 @@ describe('origins', () => {
   it('admits only its own pages on a server that does not listen on loopback', async () => {
     const { server, address } = await userServer();
     server.address = () => ({ address: '0.0.0.0', family: 'IPv4', port: 1 });
-    await TestRelay.start({ server });
+    await TestRelay.start({ server, insecure: true });
     expect(await answer(`ws://${address}`, { origin: `http://${address}` })).toBe('open');
     expect(await answer(`ws://${address}`, { origin: 'http://localhost:5173' })).toMatch(/^403/);
+  });
+});
+
+describe('on a public address', () => {
+  /** A server on loopback that reports this address. */
+  async function serverAt(address: string) {
+    const started = await userServer();
+    started.server.address = () => ({ address, family: 'IPv4', port: 1 });
+    return started;
+  }
+
+  it.each(['0.0.0.0:8081', '[::]:8081', '192.0.2.1:8081', 'relay.example:8081'])(
+    'throws for %s, unless it has admit or insecure',
+    (listen) => {
+      expect(() => relay({ listen })).toThrow(ConfigError);
+      expect(() => relay({ listen, insecure: false })).toThrow(/^listen: .* admit.* insecure/);
+      expect(() => relay({ listen, insecure: true })).not.toThrow();
+      expect(() => relay({ listen, admit: () => true })).not.toThrow();
+    },
+  );
+
+  it('errors when a server of the user listens there, and leaves that server', async () => {
+    const { server } = await serverAt('::');
+    await expect(firstValueFrom(relay({ server }))).rejects.toThrow(/^server: .*\[::\]:1 .*admit/);
+    expect([server.listening, server.listenerCount('upgrade')]).toEqual([true, 0]);
+  });
+
+  it('errors when that server begins to listen later', async () => {
+    const { server } = await serverAt('0.0.0.0');
+    await once(server.close(), 'close');
+    const first = firstValueFrom(relay({ server }));
+    server.listen(0, '127.0.0.1');
+    await expect(first).rejects.toThrow(ConfigError);
+  });
+
+  it.each<[string, string, RelayOptions, string]>([
+    ['0.0.0.0', '192.0.2.7', { admit: () => true }, 'open'],
+    ['0.0.0.0', '192.0.2.7', { insecure: true }, 'open'],
+    ['::1', '::1', {}, 'open'],
+    ['::ffff:127.0.0.1', '::ffff:127.0.0.1', {}, 'open'],
+    // Another server has passed the connection on.
+    ['127.0.0.1', '192.0.2.7', {}, '401 the client is not admitted'],
+  ])('on %s, a client at %s with %o gets: %s', async (host, value, options, expected) => {
+    const { server, address } = await serverAt(host);
+    server.on('connection', (socket) => Object.defineProperty(socket, 'remoteAddress', { value }));
+    await TestRelay.start({ server, ...options });
+    expect(await answer(`ws://${address}`)).toBe(expected);
   });
 });
 
