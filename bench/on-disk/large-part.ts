@@ -52,8 +52,16 @@ class Cluster {
 
   start(id: string): CommentsNode {
     const initialVoters = voters.includes(id) ? voters : [];
+    // A new cluster waits for all nodes that its founders list.
+    const listed = Object.entries(this.nodes).filter(([each]) => [id, ...voters].includes(each));
     const node = new CommentsNode(
-      { id, nodes: this.nodes, initialVoters, folder: join(this.folder, id), onDisk: true },
+      {
+        id,
+        nodes: Object.fromEntries(listed),
+        initialVoters,
+        folder: join(this.folder, id),
+        onDisk: true,
+      },
       ['--max-old-space-size=256'],
     );
     this.started.push({ id, node });

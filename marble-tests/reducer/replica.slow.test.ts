@@ -33,6 +33,8 @@ let folder: string;
 let nodes: Record<string, string>;
 let running: Counter[];
 
+const onlyA = () => ({ nodes: { a: nodes['a'] ?? '' } });
+
 function start(id: string, options: Partial<Options> = {}): Counter {
   const parts = { id, nodes, folder: join(folder, id), reducer, initialState: 0 };
   const node = replica({ ...parts, timeoutMs: 20_000, ...options });
@@ -274,8 +276,8 @@ describe('a node', () => {
     const lost = start('a', { initialVoters });
     await expect(lost.dispatch(1)).rejects.toThrow('initialVoters: "lost" has no address');
     await expect(lost.stop()).rejects.toThrow(ConfigError);
-    const alone = start('a', { initialVoters: ['a'] });
-    await begun(alone);
+    const alone = start('a', onlyA());
+    await alone.dispatch(1);
     await alone.stop();
     const again = start('a', { initialVoters });
     await begun(again);
@@ -487,7 +489,7 @@ it('the node of the highest priority takes over, but not while it stops', async 
 it.each([true, false])('a recording has the commands only on request: %s', async (recordValues) => {
   const lines: string[] = [];
   const node = start('a', {
-    initialVoters: ['a'],
+    ...onlyA(),
     recordValues,
     record: (line) => lines.push(line),
   });
@@ -520,7 +522,7 @@ it('followers connect to each other before an election needs it', async () => {
 });
 
 it('a node that never leads is not left as the only voter, and is in the verdict', async () => {
-  const options = { initialVoters: ['a', 'b'], timeoutMs: 30_000 };
+  const options = { nodes: { ...onlyA().nodes, b: nodes['b'] ?? '' }, timeoutMs: 30_000 };
   const [a, b] = [start('a', options), start('b', { ...options, priority: 'never' })] as const;
   await b.dispatch(1);
   await expect(b.changeVoters(['b'])).rejects.toThrow('all remaining voters have priority never');
@@ -532,7 +534,7 @@ it('a node that never leads is not left as the only voter, and is in the verdict
 });
 
 it('the verdict names a leader of priority 0', async () => {
-  await start('a', { initialVoters: ['a'], priority: 0, timeoutMs: 30_000 }).dispatch(1);
+  await start('a', { ...onlyA(), priority: 0, timeoutMs: 30_000 }).dispatch(1);
   const response = await fetch(`http://${nodes['a'] ?? ''}/status`);
   expect(await response.text()).toContain('a leads with priority 0, so no jobs run');
 });

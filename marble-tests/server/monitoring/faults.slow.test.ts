@@ -78,7 +78,7 @@ it.each([
 ])(
   'a leader whose snapshot is %s saves its state before it ends, so a restart is enough',
   async (reason, harm) => {
-    const first = start('a', alone);
+    const first = start('a', { nodes: { a: nodes.a } });
     await first.dispatch('x');
     await askNode(nodes.a, { type: 'snapshot' }, 20_000);
     await first.stop();
@@ -93,7 +93,7 @@ it.each([
 );
 
 it('a leader whose log is damaged ends', async () => {
-  const a = start('a', alone);
+  const a = start('a', { ...alone, nodes: { a: nodes.a, b: nodes.b } });
   start('b', { initialVoters: [] });
   for (let count = 0; count < 8; count += 1) await a.dispatch('x'.repeat(100_000));
   await flipBit(await fileOf('log-'));
@@ -116,8 +116,10 @@ it('a voter that waits for a snapshot does not count', async () => {
 
 it('reports a second leader of its term, also after the next commit', async () => {
   const events: string[] = [];
-  const a = start('a', { initialVoters: ['a'], onEvent: ({ type }) => events.push(type) });
+  const a = start('a', { onEvent: ({ type }) => events.push(type) });
+  const [b] = [start('b', { priority: 'never' }), start('c', { priority: 'never' })];
   await a.dispatch('x');
+  await b.stop();
   const { term } = await firstValueFrom(a.status$);
   const call = { from: 'b', term, round: 1, commitIndex: 0, entries: emptyEntries() };
   const message = { type: 'appendEntriesCall', ...call } as const;

@@ -117,7 +117,7 @@ async function cluster(
 async function alone(
   options: Partial<ReplicaOptions<number, number, number>> = {},
 ): Promise<Counter> {
-  const a = start('a', { initialVoters: ['a'], ...options });
+  const a = start('a', { nodes: { a: nodes['a'] ?? '' }, ...options });
   await a.dispatch(1);
   return a;
 }
