@@ -61,6 +61,7 @@ export function onSnapshotReceived<C, S>(
     return;
   }
   if (term > state.termLimit) {
+    joinIfBlank(state);
     raiseTermToLimit(state, from);
     return;
   }

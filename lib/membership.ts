@@ -16,7 +16,7 @@ import {
   uniqueNodes,
 } from './cluster-config.js';
 import { neverPriority } from './config.js';
-import { becomeCandidate, becomeFollower } from './election.js';
+import { becomeCandidate, becomeFollower, startPreVote } from './election.js';
 import type { RemovalNotice } from './message.js';
 import type { LogPosition, NodeId } from './position.js';
 import { comparePositions, samePosition } from './position.js';
@@ -32,7 +32,9 @@ export function onClusterProposed<C, S>(
   if (refusal !== null) return refusal;
   appendConfig(state, { ...config, voters: [...config.voters].sort() });
   state.nameCluster();
-  becomeCandidate(state);
+  // A pristine node may be a founder that has lost its data. A pre-vote shows that.
+  if (state.own.isStored) startPreVote(state);
+  else becomeCandidate(state);
   return state.log.lastPosition;
 }
 

@@ -8,7 +8,8 @@
  *    all that was committed when the leader began to send it entries. Until then its log may lack
  *    what an earlier node with its id has acknowledged, and may end in an old configuration.
  * 3. **A leader sends no entries to a joining voter**, and does not count its answers. The other
- *    voters must first commit its demotion, which a deposed leader can't achieve.
+ *    voters must first commit its demotion, which a deposed leader can't achieve. For a joining
+ *    learner, a quorum must confirm the leader, because a later one may have promoted that node.
  * 4. **A copied storage joins too**, because it may be older than the original. If no leader calls,
  *    it waits for the pre-vote request of each other voter. It then votes only in later terms, and
  *    only for a log that is as up-to-date as all of theirs.
@@ -23,7 +24,7 @@ import {
   setClusterId,
 } from './cluster-id.js';
 import { ConfigError, neverPriority } from './config.js';
-import { becomeFollower } from './election.js';
+import { becomeFollower, raiseTermToLimit } from './election.js';
 import type { AppendEntriesCall, AppendEntriesReply, Message, PreVoteCall } from './message.js';
 import type { LogIndex, LogPosition, NodeId, Term } from './position.js';
 import { comparePositions, origin } from './position.js';
@@ -127,7 +128,9 @@ export function admits<C, S>(state: State<C, S>, message: Message<C>): boolean {
 /** Rule 1. Only a first election gives such a node a term without making it join. */
 function admitsWhileBlank<C, S>(state: State<C, S>, message: Message<C>): boolean {
   const { type, from } = message;
-  if (type === 'appendEntriesCall' || type === 'preVoteReply') return true;
+  const isFar = message.term > state.termLimit;
+  if (type === 'appendEntriesCall' && isFar) joinIfBlank(state);
+  if (type === 'appendEntriesCall' || (type === 'preVoteReply' && !isFar)) return true;
   if (type === 'removalNotice' && state.peer(from) !== undefined) {
     throw otherCluster(state, `${from} leads a cluster without it`);
   }
@@ -178,7 +181,7 @@ export function refusesLeader<C, S>(state: State<C, S>, call: AppendEntriesCall<
   if (call.clusterId !== undefined && own.isStored) setClusterId(state, call.clusterId);
   if (own.copy === null) return false;
   own.copy.isAdmitted ||= call.entries.prevPosition.index === 0;
-  return awaitsAdmission(state);
+  return isJoining(state) && !own.copy.isAdmitted;
 }
 
 /**
@@ -199,7 +202,8 @@ export function noteProgress<C, S>(state: State<C, S>, call: AppendEntriesCall<C
 /** Rule 4. A voter that asks for pre-votes does not lead, and shows its term and its log. */
 function noteVoter<C, S>(state: State<C, S>, { from, term, lastPosition }: PreVoteCall): void {
   const { copy } = state.own;
-  if (copy === null || !copy.missing.includes(from) || term > state.termLimit) return;
+  if (copy === null || !copy.missing.includes(from)) return;
+  if (term > state.termLimit) return raiseTermToLimit(state, from);
   copy.missing = copy.missing.filter((id) => id !== from);
   copy.term = Math.max(copy.term, term);
   if (comparePositions(lastPosition, copy.best) > 0) copy.best = lastPosition;
@@ -218,13 +222,19 @@ export function reportedPriority<C, S>(state: State<C, S>): number {
   return hasOnlyVoted ? Math.max(state.priority, 0) : state.priority;
 }
 
+/** True if the reply is from a node that waits for the start of the log, or for a snapshot. */
+export function isOfJoiningNode<C, S>({ own }: State<C, S>, reply: AppendEntriesReply): boolean {
+  const { refused, lastPosition, priority } = reply;
+  return refused && lastPosition.index === 0 && priority === neverPriority && own.isStored;
+}
+
 /** Rule 3 on the leader. True if the reply is from a voter that has lost its data. */
 export function isOfEmptiedVoter<C, S>(state: State<C, S>, reply: AppendEntriesReply): boolean {
-  const { from, refused, lastPosition, priority } = reply;
-  if (!refused || lastPosition.index > 0 || priority !== neverPriority) return false;
+  if (!isOfJoiningNode(state, reply)) return false;
+  const { from } = reply;
   const { own, log, commitIndex } = state;
   const votes = isVoter(log.latestConfig, from);
-  if (!own.isStored || !(votes || isVoter(log.configAt(commitIndex), from))) return false;
+  if (!votes && !isVoter(log.configAt(commitIndex), from)) return false;
   if (votes && !own.rejoins) sendExclusion(state, from, 'emptied');
   return true;
 }

@@ -10,11 +10,17 @@ import { maxEntriesPerMessage } from './config.js';
 import { areWellFormed, lastIndex, lastTerm } from './entries.js';
 import { ensure } from './invariant.js';
 import type { AppendEntriesCall, AppendEntriesReply } from './message.js';
-import { isOfEmptiedVoter, joinIfBlank, noteProgress, refusesLeader } from './own-data.js';
+import {
+  isOfEmptiedVoter,
+  isOfJoiningNode,
+  joinIfBlank,
+  noteProgress,
+  refusesLeader,
+} from './own-data.js';
 import { noteCall, noteSign } from './patience.js';
 import type { LogIndex, LogPosition } from './position.js';
 import { origin } from './position.js';
-import { quorumRound } from './reads.js';
+import { heartbeat, quorumRound } from './reads.js';
 import type { State } from './state.js';
 
 /** At most this many leaders of older terms get a reply in one turn. */
@@ -173,11 +179,13 @@ export function onAppendEntriesReply<C, S>(state: State<C, S>, reply: AppendEntr
     return;
   }
   const isNew = reply.round > peer.refusalFloor;
+  const isJoining = isOfJoiningNode(state, reply) && !peer.snapshotUnderway;
   if (hasRestarted(peer, reply)) {
     // Trust only this reply: all earlier ones describe the log before the restart.
     peer.match = 0;
     peer.awaited = null;
-    peer.goBack(Math.min(peer.next, reply.lastPosition.index + 1), state.round);
+    const next = isJoining ? peer.next : Math.min(peer.next, reply.lastPosition.index + 1);
+    peer.goBack(next, state.round);
     peer.answerFloor = state.round;
   }
   peer.unanswered = 0;
@@ -185,8 +193,24 @@ export function onAppendEntriesReply<C, S>(state: State<C, S>, reply: AppendEntr
   peer.priority = reply.priority ?? 1;
   peer.ackRound = Math.max(peer.ackRound, reply.round);
   if (!reply.refused) onAcknowledged(state, peer, reply.lastPosition.index, isNew);
-  else if (isNew) onRefused(state, peer, reply.lastPosition);
-  else state.drop(reply.from, 'staleRound');
+  else if (!isNew) state.drop(reply.from, 'staleRound');
+  else if (isJoining) requestAdmission(state, peer);
+  else onRefused(state, peer, reply.lastPosition);
+  for (const each of state.peers) if (each.admissionRound !== null) admitIfConfirmed(state, each);
+}
+
+/** Rule 3 of `own-data.ts`. Confirms the leadership as for a read. */
+function requestAdmission<C, S>(state: State<C, S>, peer: Peer): void {
+  if (peer.admissionRound !== null) return;
+  peer.admissionRound = state.round + 1;
+  peer.probing = true;
+  if (quorumRound(state) <= state.round) heartbeat(state);
+}
+
+function admitIfConfirmed<C, S>(state: State<C, S>, peer: Peer): void {
+  if (quorumRound(state) < (peer.admissionRound ?? 0)) return;
+  peer.admissionRound = null;
+  onRefused(state, peer, origin);
 }
 
 /** A leader has stepped down. If a quorum answers after all, it was only slow. */

@@ -124,6 +124,13 @@ describe('a new cluster', () => {
     expect(cluster.commands('c')).toEqual(['x']);
   });
 
+  it('begins although a founder has a term that is far ahead', () => {
+    const cluster = stored();
+    cluster.start('a', { ...cluster.disk('a').recover(), currentTerm: 2 ** 33, votedFor: null });
+    for (let count = 0; count < 4; count += 1) for (const id of abc) cluster.campaign(id);
+    expect(leaders(cluster)).toHaveLength(1);
+  });
+
   it('can be proposed to empty nodes, also if one of them never leads', () => {
     const cluster = stored(0);
     for (const id of abc) cluster.start(id, id === 'c' ? { priority: 'never' } : {});
@@ -188,6 +195,39 @@ describe('an emptied voter', () => {
     for (let count = 0; count < 3; count += 1) beat(cluster, 'a', 'a', 'b');
     expect([cluster.commands('a'), cluster.log('b')]).toEqual([['x'], []]);
     expect(cluster.actions('a', 'dropped').at(-1)).toMatchObject({ from: 'b', reason: 'emptied' });
+  });
+
+  it('gets no entries from a deposed leader that knows it as a learner', () => {
+    const cluster = running(3, { rejoins: true });
+    cluster.start('d');
+    change(cluster, 'a', { ...cluster.node('a').config, nonVoters: ['d'] });
+    cluster.settle();
+    cluster.elect('b', 'c', 'd');
+    expect(change(cluster, 'b', toJointConsensus(cluster.node('b').config, ['d'], []))).toBe(null);
+    commit(cluster, 'b', 'y', 'b', 'c', 'd');
+    cluster.start('d');
+    for (let count = 0; count < 3; count += 1) beat(cluster, 'a', 'a', 'd');
+    expect([leaders(cluster), cluster.log('d')]).toEqual([['a', 'b'], []]);
+  });
+
+  it('counts no pre-vote for another process with its id', () => {
+    const cluster = running();
+    for (const id of ['a', 'c']) cluster.crash(id);
+    timeOut(cluster, 'b');
+    const ofOriginal = cluster.intercept();
+    cluster.start('b', { initialVoters: abc });
+    timeOut(cluster, 'b');
+    cluster.deliver(ofOriginal);
+    cluster.settle();
+    expect(cluster.node('b').currentTerm).toBe(0);
+  });
+
+  it('ends although it proposes its cluster again', () => {
+    const cluster = running();
+    cluster.elect('b');
+    cluster.start('a');
+    cluster.run('a', { type: 'clusterProposed', proposal: 1, voters: abc });
+    expect(() => beat(cluster, 'b')).toThrow(/a is a voter .* its storage is empty/);
   });
 
   it('votes again after the steps of the error', () => {
@@ -265,6 +305,22 @@ describe('a copied storage', () => {
     cluster.deliver({ to: 'b' });
     cluster.persist('b');
     expect(cluster.disk('b')).toMatchObject({ currentTerm: 2, votedFor: 'b' });
+  });
+
+  it('reaches a term that is far ahead', () => {
+    const cluster = running();
+    for (const id of abc) cluster.start(id, copyOf(cluster, id));
+    cluster.start('a', { ...copyOf(cluster, 'a'), currentTerm: 2 ** 33 });
+    for (let count = 0; count < 4; count += 1) for (const id of abc) cluster.campaign(id);
+    expect(leaders(cluster)).toHaveLength(1);
+  });
+
+  it('of a learner that has no entry yet takes the log', () => {
+    const cluster = running();
+    cluster.start('d', { currentTerm: 1, votedFor: '(new)', isCopy: true });
+    change(cluster, 'a', { ...cluster.node('a').config, nonVoters: ['d'] });
+    for (let count = 0; count < 200; count += 1) cluster.step();
+    expect(cluster.commands('d')).toEqual(['x']);
   });
 
   it('ends beside a leader, and counts again after a demotion', () => {

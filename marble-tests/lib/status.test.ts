@@ -125,7 +125,7 @@ it(
     const changes = { l: learning, r: toJointConsensus(learning, ['d'], ['c']) };
     m.cold('30ms l 19ms r', changes).subscribe((config) => void a.machine.changeConfig(config));
     const isMember = ({ isMember }: RaftStatus) => isMember;
-    m.expect(part(d, isMember), '^ 150ms !').toBeObservable('f 34ms t', flags);
+    m.expect(part(d, isMember), '^ 150ms !').toBeObservable('f 36ms t', flags);
     m.expect(part(c, isMember), '^ 150ms !').toBeObservable('t 73ms f', flags);
   }),
 );

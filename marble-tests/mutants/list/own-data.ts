@@ -39,8 +39,8 @@ const removed: readonly [
   [
     'an empty voter takes a term from a reply',
     'lib/own-data.ts',
-    "type === 'appendEntriesCall' || type === 'preVoteReply'",
-    "type === 'appendEntriesCall' || type.endsWith('Reply')",
+    "type === 'preVoteReply' && !isFar",
+    "type.endsWith('Reply') && !isFar",
     'takes no term from a reply to its predecessor',
   ],
   [
@@ -70,6 +70,34 @@ const removed: readonly [
     'if (isOfEmptiedVoter(state, reply))',
     'if (false)',
     'does not count for a deposed leader',
+  ],
+  [
+    'a leader feeds a joining learner without a quorum',
+    'lib/replication.ts',
+    'if (quorumRound(state) < (peer.admissionRound ?? 0)) return;',
+    '',
+    'gets no entries from a deposed leader that knows it as a learner',
+  ],
+  [
+    'an emptied founder that proposes its cluster again is a candidate at once',
+    'lib/membership.ts',
+    'if (state.own.isStored) startPreVote(state);',
+    'if (false) startPreVote(state);',
+    'ends although it proposes its cluster again',
+  ],
+  [
+    'a copy never reaches a term that is far ahead',
+    'lib/own-data.ts',
+    'return raiseTermToLimit(state, from);',
+    'return;',
+    'reaches a term that is far ahead',
+  ],
+  [
+    'an empty voter counts the pre-votes of another process',
+    'lib/election.ts',
+    'if (!isBlank(state)) state.preVoteRound += 1;',
+    'state.preVoteRound += 1;',
+    'counts no pre-vote for another process with its id',
   ],
   [
     'an emptied voter is not told',
@@ -102,8 +130,8 @@ const removed: readonly [
   [
     'a copy follows a leader as a voter',
     'lib/own-data.ts',
-    '  return awaitsAdmission(state);\n}',
-    '  return false;\n}',
+    'return isJoining(state) && !own.copy.isAdmitted;',
+    'return false;',
     'ends beside a leader',
   ],
   [
