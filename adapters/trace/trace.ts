@@ -26,7 +26,8 @@
  * |--------------------------------------------------|-------------------------------------------|
  * | `start`                                          | the node starts with the `snapshot` (or   |
  * |                                                  | null) and `entries` of its store; `lost`: |
- * |                                                  | the `lostPosition`, if it has one         |
+ * |                                                  | the `lostPosition`, if it has one;        |
+ * |                                                  | `isCopy`, if the store is a copy          |
  * | `becomeFollower` `becomeCandidate` `becomeLeader`| a new role, term or `leader` (or null)    |
  * | `send`                                           | sends `message` to the nodes in `to`      |
  * | `receive`                                        | receives `message`                        |
@@ -48,6 +49,9 @@
  * digest (a string) of a command, a configuration, or null for the entry that begins a term.
  * `message` is a
  * `Message` with its entries in this form.
+ *
+ * A node that began without a log has no vote until it has caught up. Meanwhile its `start`, and
+ * each `persist` with `hardState`, have `isJoining`. Then it saves its leader as its vote.
  *
  * Lines of a run are in causal order, with these exceptions. A turn handles several inputs before
  * it answers, so `receive` and `persisted` may precede lines that do not reflect them yet.
@@ -72,6 +76,7 @@ import {
 } from '../../lib/entries.js';
 import type { Input } from '../../lib/input.js';
 import type { Message } from '../../lib/message.js';
+import { joiningVote } from '../../lib/own-data.js';
 import type { LogIndex, NodeId, Term } from '../../lib/position.js';
 import { hasInputShape } from '../../lib/shapes.js';
 import { origin } from '../../lib/position.js';
@@ -169,7 +174,7 @@ export class Trace<C, S> {
     const { currentTerm = 0, votedFor = null, snapshot = null, entries = null } = options;
     this.digest = options.digest ?? fingerprint;
     this.term = currentTerm;
-    this.vote = votedFor;
+    this.vote = voteOf(votedFor);
     if (snapshot !== null) this.log.compactTo(snapshot.position);
     if (entries !== null) this.log.replaceAfter(entries);
     this.role = running?.role ?? 'follower';
@@ -180,10 +185,15 @@ export class Trace<C, S> {
   }
 
   private start(): void {
-    const { snapshot = null, entries = null, lostPosition: lost } = this.options;
+    const { snapshot = null, entries = null, lostPosition: lost, isCopy, votedFor } = this.options;
     const recovered = entries ?? emptyEntries(snapshot?.position ?? origin);
     const fields = { snapshot: withoutData(snapshot), entries: this.traced(recovered) };
-    this.write('start', { ...fields, ...(lost && { lost }) });
+    this.write('start', {
+      ...fields,
+      ...(lost && { lost }),
+      ...(isCopy && { isCopy }),
+      ...joiningOf(votedFor),
+    });
   }
 
   onInput(input: Input<C, S>): void {
@@ -286,15 +296,16 @@ export class Trace<C, S> {
       // Messages may have shown a part of the entries already.
       const shown = entries.prevPosition.index === this.writtenIndex ? lastIndex(this.log) : 0;
       const rest = shown > entries.prevPosition.index ? after(entries, shown) : entries;
-      if (rest.length > 0) this.onAppend(rest);
+      if (rest.length > 0 || rest.prevPosition.index < lastIndex(this.log)) this.onAppend(rest);
     }
     if (hardState !== null) {
       this.term = hardState.currentTerm;
-      this.vote = hardState.votedFor;
+      this.vote = voteOf(hardState.votedFor);
     }
     this.write('persist', {
       sequence,
       hardState: hardState !== null,
+      ...joiningOf(hardState?.votedFor),
       entries: entries && this.traced(entries),
       snapshot: withoutData(snapshot),
     });
@@ -327,6 +338,14 @@ export class Trace<C, S> {
     const state = { at: this.options.now?.(), role, term, vote, commit, last, config };
     write(JSON.stringify({ ...version, node, run, line, event, ...state, ...fields }));
   }
+}
+
+function voteOf(votedFor: NodeId | null): NodeId | null {
+  return votedFor === joiningVote ? null : votedFor;
+}
+
+function joiningOf(votedFor: NodeId | null | undefined): { readonly isJoining?: true } {
+  return votedFor === joiningVote ? { isJoining: true } : {};
 }
 
 function withoutData<S>(snapshot: Snapshot<S> | null): Omit<Snapshot<S>, 'data'> | null {

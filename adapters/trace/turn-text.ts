@@ -45,7 +45,13 @@ function writeReply(json: TextWriter, reply: AppendEntriesReply): void {
   const priority = reply.priority ?? 1;
   json.add`{"type":"received","message":{"type":"appendEntriesReply","from":"${from}",\
 "term":${term},"round":${round},"generation":${generation},"priority":${priority},\
-"refused":false,"lastPosition":{"term":${last.term},"index":${last.index}}}}`;
+"refused":false,"lastPosition":{"term":${last.term},"index":${last.index}}`;
+  endMessage(json, reply);
+}
+
+function endMessage(json: TextWriter, { clusterId }: Message): void {
+  if (clusterId === undefined) json.add`}}`;
+  else json.add`,"clusterId":${clusterId}}}`;
 }
 
 function writeCall<C>(json: TextWriter, call: AppendEntriesCall<C>, sizeOf: SizeOf<C>): void {
@@ -55,7 +61,8 @@ function writeCall<C>(json: TextWriter, call: AppendEntriesCall<C>, sizeOf: Size
 "term":${term},"round":${round},"commitIndex":${commitIndex},"entries":{"terms":[],"configs":[],\
 "prevPosition":{"term":${prev.term},"index":${prev.index}},"length":${length},"commands":`;
   writeSizes(json, commands, sizeOf);
-  json.add`}}}`;
+  json.add`}`;
+  endMessage(json, call);
 }
 
 function writeSizes<C>(
@@ -190,6 +197,8 @@ after ${prev.index}/${prev.term} c${commitIndex}`;
       return text.add`${type} ${term} ${message.voteGranted ? 'yes' : 'no'}`;
     case 'removalNotice':
       return text.add`${type} ${term} at ${textOfPosition(message.position)}`;
+    case 'exclusionNotice':
+      return text.add`${type} ${term} ${message.reason}`;
     default:
       return text.add`${type} ${term}`;
   }

@@ -116,9 +116,15 @@ function change(
 }
 
 it('shows what would have happened if a message had been lost, or had arrived', async () => {
-  const texts = recordings(1);
+  // A candidate of the first election would ask again for a lost vote.
+  const cluster = scriptedRun({ withTimes: true, traced: false });
+  const first = cluster.leader();
+  cluster.advance(500);
+  cluster.clients.transferLeadership(first, null);
+  cluster.advance(2000);
+  const texts = [...cluster.recordings.values()].map((lines) => lines.join('\n'));
   const run = recordedRun(texts);
-  const elected = run.events.find(({ mark }) => mark === 'leader');
+  const elected = run.events.find(({ mark, node }) => mark === 'leader' && node !== first);
   const isVote = ({ to, message }: SentMessage): boolean =>
     message?.type === 'requestVoteReply' && to === elected?.node && message.term === elected.term;
   const votes = run.messages.filter(isVote);

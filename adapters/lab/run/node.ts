@@ -1,13 +1,21 @@
 /** One node of the lab: the real core, with a simulated clock, disk and state machine. */
-import type { Action, Input, LogEntries, LogIndex, LogPosition, Role } from '../../../lib/index.js';
-import { contains, isVoter, Node, positionedEntries } from '../../../lib/index.js';
+import type {
+  Action,
+  Input,
+  LogEntries,
+  LogIndex,
+  LogPosition,
+  Node,
+  Role,
+} from '../../../lib/index.js';
+import { contains, isVoter, positionedEntries } from '../../../lib/index.js';
 import { MemoryDisk } from '../../storage/memory-store.js';
 import type { Job, VirtualTime } from '../../testing/simulation/node-time.js';
 import type { LogCell, NodeView, TimerStart } from '../../views/history.js';
 import { cellOf, cellsOf, replacedCells } from './cells.js';
 import type { Change } from './history.js';
 import type { Rule } from './plan.js';
-import { RuleBreakingNode } from './rules.js';
+import { PlainNode, RuleBreakingNode } from './rules.js';
 import type { LabStateMachine } from './state-machine.js';
 
 export type LabInput = Input<string, string>;
@@ -76,7 +84,7 @@ export class LabNode {
       limits: coreLimits,
       ...(initialVoters === null ? {} : { initialVoters }),
     };
-    this.core = broken.length === 0 ? new Node(config) : new RuleBreakingNode(config, broken);
+    this.core = broken.length === 0 ? new PlainNode(config) : new RuleBreakingNode(config, broken);
     this.stateMachine.restore();
     this.appliedIndex = 0;
     this.act(true);

@@ -18,7 +18,15 @@ import type { Rule } from './plan.js';
 type LabInput = Input<string, string>;
 type LabAction = Action<string, string>;
 
-export class RuleBreakingNode extends Node<string, string> {
+/** Follows the paper, in which a majority founds a cluster. The lab never loses a disk. */
+export class PlainNode extends Node<string, string> {
+  constructor(config: RaftConfig<string, string>) {
+    super({ ...config, hasOwnHistory: true });
+    Object.assign(this.state.own, { isStored: false });
+  }
+}
+
+export class RuleBreakingNode extends PlainNode {
   private readonly broken: ReadonlySet<Rule>;
   /** The newest vote request of each node. */
   private readonly calls = new Map<string, RequestVoteCall>();
