@@ -158,7 +158,7 @@ it('a run is the same if the core unloads each command that it has applied', asy
         }),
       );
   };
-  for (let seed = 1; seed <= 50; seed += 1) {
+  for (let seed = 1; seed <= 80; seed += 1) {
     const { digest } = await simulate({ seed, core: raft });
     expect(await simulate({ seed, core, shrinkRuns: 0 })).toMatchObject({ digest });
   }
@@ -287,8 +287,9 @@ describe('a violation', () => {
   });
 
   it("is found: a state that can't be saved", async () => {
-    const reducer = () => ({ state: Symbol('state') as unknown, result: null });
-    const application = { reducer, initialState: null, command: () => 1 };
+    const state: unknown = Symbol('state');
+    const reducer = () => ({ state, result: null });
+    const application = { reducer, initialState: null, command: () => 1, faults: [] };
     expect((await firstViolation(application)).rule).toMatch(/^n\d died: TypeError: a value can't/);
   });
 

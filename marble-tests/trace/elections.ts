@@ -47,10 +47,12 @@ function checkPreVotes({ id, term, log, preVotes, timeoutNowTerm }: ModelNode): 
 export function onPreVoteCallSent(node: ModelNode, call: MessageOf<'preVoteCall'>): void {
   const { id, log } = node;
   hold(node.role !== 'leader', 'sender', `${id} asks for pre-votes as a leader`);
-  const isOwn = comparePlaces(log.last, call.lastPosition) === 0;
+  // A node that creates the cluster asks before it writes the first configuration.
+  const last = log.last.index === 0 ? { term: 0, index: 1 } : log.last;
+  const isOwn = comparePlaces(last, call.lastPosition) === 0;
   hold(isOwn, 'upToDate', `${id} asks for pre-votes with another log than its own`);
+  if (call.round !== node.preVoteRound) node.preVotes = new Set();
   node.preVoteRound = call.round;
-  node.preVotes = new Set();
 }
 
 export function onPreVoteReplySent(
@@ -170,14 +172,18 @@ export function onVoteReceived(
 }
 
 /** The node writes a term and a vote. */
-export function onHardState(node: ModelNode, { term, vote }: LineOf<'persist'>): void {
+export function onHardState(world: World, node: ModelNode, line: LineOf<'persist'>): void {
   const { id } = node;
+  const { term, vote, isJoining = false } = line;
   hold(term === node.term, 'term', `${id} writes term ${term} in term ${node.term}`);
   const isFree = node.vote === null || node.vote === vote;
   hold(isFree, 'oneVote', `${id} writes ${vote ?? 'no vote'} over ${node.vote ?? ''} in ${term}`);
   const isNew = vote !== null && vote !== id && node.vote === null;
+  // A node without entries of a leader can catch up within one turn.
+  const mayJoin = node.isJoining || node.disk.log.last.term === 0;
   node.vote = vote;
-  if (!isNew) return;
+  node.isJoining = isJoining;
+  if (!isNew || (mayJoin && vote === world.leaders.get(term))) return;
   const asked = node.asked.get(`${vote}/${term}`);
   hold(asked !== undefined, 'delivery', `${id} votes for ${vote}, who did not ask in term ${term}`);
   hold(

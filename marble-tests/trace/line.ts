@@ -16,7 +16,9 @@ const entries = v.strictObject({
   list: v.array(v.strictTuple([number, content])),
 });
 
-const of = { from: id, term: number };
+const flag = v.optional(v.literal(true));
+
+const of = { from: id, term: number, clusterId: v.optional(number) };
 const message = v.variant('type', [
   v.strictObject({ type: v.literal('preVoteCall'), ...of, round: number, lastPosition: position }),
   v.strictObject({ type: v.literal('preVoteReply'), ...of, round: number }),
@@ -39,11 +41,18 @@ const message = v.variant('type', [
     ...of,
     round: number,
     generation: number,
-    priority: number,
+    priority: v.union([v.literal(-1), number]),
     refused: v.boolean(),
     lastPosition: position,
   }),
   v.strictObject({ type: v.literal('removalNotice'), ...of, position }),
+  v.strictObject({
+    type: v.literal('exclusionNotice'),
+    ...of,
+    reason: v.picklist(['emptied', 'otherCluster']),
+    voters: ids,
+    lastPosition: position,
+  }),
   v.strictObject({ type: v.literal('timeoutNow'), ...of }),
 ]);
 
@@ -70,6 +79,8 @@ const lineSchema = v.variant('event', [
     snapshot: v.nullable(place),
     entries,
     lost: v.optional(position),
+    isCopy: flag,
+    isJoining: flag,
   }),
   event('becomeFollower', { leader: v.nullable(id) }),
   event('becomeCandidate', { leader: v.nullable(id) }),
@@ -83,6 +94,7 @@ const lineSchema = v.variant('event', [
   event('persist', {
     sequence: number,
     hardState: v.boolean(),
+    isJoining: flag,
     entries: v.nullable(entries),
     snapshot: v.nullable(place),
   }),

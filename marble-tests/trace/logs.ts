@@ -13,8 +13,11 @@ export function onAppend(world: World, node: ModelNode, { entries }: LineOf<'app
   const { id, log } = node;
   const { after, list } = entries;
   hold(log.termAt(after.index) === after.term, 'logMatching', `${id} appends after a gap`);
-  hold(list.length > 0, 'truncation', `${id} cuts its log and appends nothing`);
-  if (after.index < log.last.index) cut(node, entries);
+  // A node that joins drops the configuration that it has written itself.
+  const dropsOwn = after.index === 0 && log.last.index === 1 && log.last.term === 0;
+  hold(list.length > 0 || dropsOwn, 'truncation', `${id} cuts its log and appends nothing`);
+  if (dropsOwn) log.cutAfter(0);
+  else if (after.index < log.last.index) cut(node, entries);
   for (const entry of entriesOf(entries)) {
     const before = log.last;
     const isOwn = checkOrigin(world, node, entry);

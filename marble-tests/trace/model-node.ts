@@ -61,6 +61,8 @@ export class ModelNode {
   role: Line['role'] = 'follower';
   term = 0;
   vote: string | null = null;
+  /** It began without a log or on a copy, and has not caught up. */
+  isJoining = false;
   commit = 0;
   applied = 0;
   log = new ModelLog();
@@ -113,6 +115,7 @@ export class ModelNode {
     this.lost = line.lost ?? next.lost;
     this.term = disk.term;
     this.vote = disk.vote;
+    this.isJoining = line.isJoining ?? line.isCopy ?? false;
     this.commit = disk.log.base.position.index;
     this.issued = disk.log.last.index;
   }

@@ -151,7 +151,7 @@ function apply(world: World, node: ModelNode, line: Exclude<Line, LineOf<'start'
       onSnapshot(world, node, line);
       return;
     case 'persist':
-      onPersist(node, line);
+      onPersist(world, node, line);
       checkConfig(node);
       return;
     case 'persisted':
@@ -204,6 +204,8 @@ function onSend(world: World, node: ModelNode, line: LineOf<'send'>): void {
       break;
     case 'removalNotice':
       onNoticeSent(world, node, to, message);
+      break;
+    case 'exclusionNotice':
       break;
     case 'timeoutNow':
       onTimeoutNowSent(node);

@@ -10,6 +10,7 @@ import type { Packed } from '../../adapters/trace/text-writer.js';
 import { PackedJson, unpackJson } from '../../adapters/trace/text-writer.js';
 import { raft } from '../../lib/index.js';
 import { replayNodes } from './replay.js';
+import { faults as modelFaults } from './simulation.js';
 
 /** The recordings of all nodes in a run with random faults. */
 async function recordings(
@@ -40,20 +41,20 @@ async function recordings(
 
 it('do the same, also without the first part of the file', async () => {
   const texts: string[] = [];
-  for (let seed = 1; seed <= 20; seed += 1) texts.push(...(await recordings(seed)));
+  for (let seed = 1; seed <= 25; seed += 1) texts.push(...(await recordings(seed)));
   for (const missing of [0, 0.3, 0.7]) {
     const turns = texts.flatMap((text) => [...replay([text.slice(text.length * missing)])]);
-    const wrong = turns.find(({ error, isDifferent }) => error !== null || isDifferent);
+    const wrong = turns.find(
+      ({ error, recorded, isDifferent }) => error !== (recorded?.error ?? null) || isDifferent,
+    );
     expect(wrong, `without ${missing}`).toBeUndefined();
     expect(turns.flatMap(({ actions }) => actions).length).toBeGreaterThan(2000);
   }
 });
 
 it('give a trace that follows the rules of the paper', async () => {
-  // No node sends the messages of 'far-term', so the model would reject them.
-  const faults = faultKinds.filter((kind) => kind !== 'far-term');
   for (let seed = 1; seed <= 12; seed += 1) {
-    const traces = (await recordings(seed, faults)).map((text) => traceOfRecordings([text]));
+    const traces = (await recordings(seed, modelFaults)).map((text) => traceOfRecordings([text]));
     expect(replayNodes(traces).lines, `seed ${seed}`).toBeGreaterThan(100);
   }
 });

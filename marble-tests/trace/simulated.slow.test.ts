@@ -32,6 +32,7 @@ async function tracedRun(seed: number, nodes: number): Promise<Verdicts> {
     seed,
     nodes,
     faults,
+    steps: 300 * nodes,
     shrinkRuns: 0,
     core: (config, turn) => traced(raft(config, turn), { ...config, write }),
   }).then(
@@ -56,7 +57,11 @@ it(`the model accepts ${seeds} runs of the simulator`, { timeout: 600_000 }, asy
 });
 
 it('a configuration applies when it is reported, before its entry', async () => {
-  const { model, summary } = await tracedRun(69, 1);
-  expect(model).toBeNull();
-  expect(summary.events.get('configuration')).toBeGreaterThan(3);
+  let configurations = 0;
+  for (let seed = 60; seed < 80; seed += 1) {
+    const { model, summary } = await tracedRun(seed, 1);
+    expect(model, `seed ${seed}`).toBeNull();
+    configurations = Math.max(configurations, summary.events.get('configuration') ?? 0);
+  }
+  expect(configurations).toBeGreaterThan(3);
 });

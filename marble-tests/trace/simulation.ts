@@ -9,6 +9,7 @@ import { SimulatedCluster } from '../../adapters/testing/simulation/cluster.js';
 import { faultKinds } from '../../adapters/testing/simulation/faults.js';
 import type { Core } from '../../adapters/testing/simulation/node.js';
 import type { Profile } from '../../adapters/testing/simulation/profile.js';
+import { lostDataKinds } from '../../adapters/testing/simulation/profile.js';
 import { Recorder } from '../../adapters/trace/recorder.js';
 import { traced } from '../../adapters/trace/trace.js';
 import type { Action } from '../../lib/index.js';
@@ -21,8 +22,11 @@ export interface Options extends Partial<ClusterPlan<Registers, Put, number>> {
   readonly withTimes?: boolean;
 }
 
-/** No node sends the messages of 'far-term', so the model would reject them. */
-export const faults = faultKinds.filter((kind) => kind !== 'far-term');
+/**
+ * No node sends the messages of 'far-term', so the model would reject them. It also rejects a node
+ * that returns with less data and no `lostPosition`, and the messages of a second process.
+ */
+export const faults = faultKinds.filter((kind) => !['far-term', ...lostDataKinds].includes(kind));
 
 /** The timeouts of a real cluster, with a fast network and fast disks. */
 const calm: Partial<Profile> = {
@@ -125,7 +129,7 @@ export async function randomRun(seed: number): Promise<Simulation> {
     eventGapMs: 200,
     snapshotEntries: [3, 10, 1000][seed % 3] ?? 3,
   };
-  const cluster = new Simulation({ seed, nodes, profile, steps: 2000 });
+  const cluster = new Simulation({ seed, nodes, profile, steps: 2500 });
   await cluster.run();
   return cluster;
 }

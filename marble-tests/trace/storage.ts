@@ -87,12 +87,12 @@ export function onSnapshot(world: World, node: ModelNode, { snapshot }: LineOf<'
   node.snapshot = snapshot;
 }
 
-export function onPersist(node: ModelNode, line: LineOf<'persist'>): void {
+export function onPersist(world: World, node: ModelNode, line: LineOf<'persist'>): void {
   const { id, log, snapshot } = node;
   const { sequence, entries } = line;
   const what = `write ${sequence} of ${id}`;
   hold(sequence === node.sequence + 1, 'storage', `${what} follows ${node.sequence}`);
-  if (line.hardState) onHardState(node, line);
+  if (line.hardState) onHardState(world, node, line);
   hold(JSON.stringify(line.snapshot) === JSON.stringify(snapshot), 'storage', `${what}: snapshot`);
   const from = entries?.after.index ?? node.issued;
   hold(from <= node.issued, 'storage', `${what} leaves a gap behind ${node.issued}`);

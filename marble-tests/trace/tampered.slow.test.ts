@@ -117,7 +117,8 @@ const elections: [string, Rule, () => Line[]][] = [
     () =>
       without((line, _, rest) => {
         if (line.event !== 'receive' || line.message.type !== 'preVoteReply') return false;
-        return next(line, rest)?.event === 'becomeCandidate';
+        // The first election has more than a majority.
+        return line.last.term > 0 && next(line, rest)?.event === 'becomeCandidate';
       }),
   ],
   [
@@ -197,6 +198,7 @@ const elections: [string, Rule, () => Line[]][] = [
     () =>
       without((line, _, rest) => {
         if (line.event !== 'receive' || line.config.voters.length !== 3) return false;
+        if (line.last.term === 0) return false;
         const then = next(line, rest)?.event;
         return line.message.type === 'requestVoteReply' && then === 'becomeLeader';
       }),

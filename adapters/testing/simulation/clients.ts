@@ -22,6 +22,8 @@ export type SimulatedMember<State, Command> = Member<
 type OnEnd = (error: unknown) => void;
 
 export class Clients<State, Command> {
+  /** True while a node lacks its data. Another change could make that node indispensable. */
+  areChangesBlocked = false;
   private commands = 0;
   private readonly changes: { readonly operation: Operation; readonly config: ClusterConfig }[] =
     [];
@@ -143,8 +145,14 @@ export class Clients<State, Command> {
   /** Asks a node to change the configuration, while faults last. */
   changeConfig(node: string, config: ClusterConfig): void {
     this.members.get(node)?.time.enter(() => {
-      if (!this.world.decisions.faultsEnded) this.requestConfig('change', node, config);
+      if (this.world.decisions.faultsEnded || this.areChangesBlocked) return;
+      this.requestConfig('change', node, config);
     });
+  }
+
+  /** Asks a leader for a step in the repair of a node, unless the leader is paused. */
+  repairConfig(node: string, config: ClusterConfig): void {
+    if (this.members.get(node)?.time.isPaused === false) this.requestConfig('change', node, config);
   }
 
   /** Asks a node to create the cluster. */

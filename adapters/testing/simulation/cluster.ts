@@ -14,6 +14,7 @@ import { Decisions } from './faults.js';
 import { History } from './history.js';
 import { InvariantChecker } from './invariants/checker.js';
 import { OperationHistory } from './invariants/operations.js';
+import { LostData } from './lost-data.js';
 import { Nemesis } from './nemesis.js';
 import { SimulatedNetwork } from './network.js';
 import { VirtualTime } from './node-time.js';
@@ -56,6 +57,7 @@ export class SimulatedCluster<State, Command, Result> {
   protected readonly members = new Map<string, SimulatedMember<State, Command>>();
   readonly clients: Clients<State, Command>;
   private readonly nemesis: Nemesis<State, Command, Result>;
+  readonly lostData: LostData<State, Command>;
   private readonly recovery: Recovery<State, Command>;
   private readonly disks = new Map<string, Disk>();
   readonly initialVoters: readonly string[];
@@ -100,7 +102,9 @@ export class SimulatedCluster<State, Command, Result> {
     this.nemesis = new Nemesis(world, members, network, clients, replicated);
     const { command } = application;
     const context = { world, members, network, clients, operations, command };
-    this.recovery = new Recovery({ ...context, initialVoters: this.initialVoters });
+    const { initialVoters, disks } = this;
+    this.recovery = new Recovery({ ...context, initialVoters });
+    this.lostData = new LostData({ world, members, network, clients, initialVoters, disks });
   }
 
   private openStore(place: SimulatedDiskOptions): Store<Uint8Array, Uint8Array> {
@@ -116,6 +120,8 @@ export class SimulatedCluster<State, Command, Result> {
     if (world.profile.createsCluster) this.createCluster();
     this.clients.start();
     this.nemesis.start();
+    if (plan.openStore === null) this.lostData.start();
+    world.decisions.isCalm = world.profile.beginsCalmly;
     this.checkSettled();
     await this.stepUntil(() => this.stepsTaken >= plan.steps);
     if (this.violation === null) {
@@ -165,7 +171,9 @@ export class SimulatedCluster<State, Command, Result> {
 
   /** Checks what holds between two events, such as that a node that ended has no timer left. */
   protected checkSettled(): void {
-    this.world.checker.checkSettled();
+    const { checker, decisions } = this.world;
+    checker.checkSettled();
+    decisions.isCalm &&= checker.elections === 0;
     for (const member of this.members.values()) {
       if (member.running !== null || member.time.timers === 0) continue;
       this.world.fail(`(T) ${member.id} has ended and still has timers`);
@@ -174,6 +182,7 @@ export class SimulatedCluster<State, Command, Result> {
 
   /** Crashes all nodes. Every pending request must end. */
   private async end(): Promise<void> {
+    this.lostData.endTwin();
     for (const member of this.members.values()) {
       try {
         member.crash();

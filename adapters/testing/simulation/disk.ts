@@ -60,6 +60,17 @@ export class Disk {
     this.history = new MutableLog();
   }
 
+  /** What is durable now, marked as a copy. */
+  copy(): Disk {
+    const copy = new Disk();
+    copy.generation = this.generation;
+    copy.hardState = { ...this.hardState, isCopy: true };
+    copy.snapshot = this.snapshot;
+    if (this.snapshot) copy.history.compactTo(unpackSnapshot(this.snapshot, byteCodec).position);
+    copy.history.replaceAfter(this.history.entries());
+    return copy;
+  }
+
   begin(write: Write): Write {
     const { hardState, snapshot, entries } = write;
     this.pending.push([

@@ -13,6 +13,8 @@ export const faultKinds = [
   // Disks: slow writes, no writes for a while, a partial write at a crash, a disk that is replaced
   // by an empty one.
   ...(['slow-disk', 'stalled-disk', 'torn-write', 'lost-disk'] as const),
+  // Data that a node must not count with: none, an older copy, or that of a second process.
+  ...(['wiped-disk', 'copied-disk', 'doubled-node'] as const),
   // Messages that no node has sent: of a term that is far ahead, and late requests to take over.
   ...(['far-term'] as const),
   // Normal operations that often expose bugs.
@@ -37,6 +39,8 @@ export class Decisions {
   readonly taken: string[] = [];
   /** True in the second phase of a run: no more faults, no more requests. */
   faultsEnded = false;
+  /** True while the faults wait for the first leader. */
+  isCalm = false;
   private readonly enabled: ReadonlySet<FaultKind>;
   private readonly without: ReadonlySet<string>;
 
@@ -61,7 +65,7 @@ export class Decisions {
     random: Random,
   ): boolean {
     const isDrawn = random.next() < probability;
-    if (!isDrawn || this.faultsEnded || !this.enabled.has(kind)) return false;
+    if (!isDrawn || this.faultsEnded || this.isCalm || !this.enabled.has(kind)) return false;
     if (!this.permits(kind, target, number)) return false;
     this.counts[kind] += 1;
     return true;

@@ -268,7 +268,8 @@ export function changedConfig(
 ): ClusterConfig {
   const voters = isJointConsensus(config) ? config.newVoters : config.voters;
   const { nonVoters } = config;
-  if (!voters.includes(id) && random.chance(0.4)) {
+  // Only a learner can become a voter, so most other nodes are added as one.
+  if (!voters.includes(id) && random.chance(nonVoters.includes(id) ? 0.2 : 0.85)) {
     const others = nonVoters.filter((each) => each !== id);
     return { ...config, nonVoters: nonVoters.includes(id) ? others : [...nonVoters, id] };
   }

@@ -39,6 +39,10 @@ export class SimulatedNetwork {
   readonly cut = new Set<string>();
   /** Only running nodes have an inbox. */
   private readonly inboxes = new Map<string, Inbox>();
+  /** The inboxes of second processes with the id of a node. */
+  private readonly twins = new Map<string, Inbox>();
+  /** By node, how often its disk was replaced. */
+  private readonly successions = new Map<string, number>();
   /** By sender and receiver. */
   private readonly links = new Map<string, Map<string, Link>>();
 
@@ -49,8 +53,18 @@ export class SimulatedNetwork {
     for (const id of ids) this.links.set(id, new Map());
   }
 
+  /** Loses the messages that are on their way to a node, whose disk is being replaced. */
+  replace(id: string): void {
+    this.successions.set(id, (this.successions.get(id) ?? 0) + 1);
+  }
+
   /** The adapter of one run of a node. `enter` runs work in the node's event loop. */
-  adapter(id: string, enter: (work: () => void) => void): OperatorFunction<Sent, Input> {
+  adapter(
+    id: string,
+    enter: (work: () => void) => void,
+    isTwin = false,
+  ): OperatorFunction<Sent, Input> {
+    const inboxes = isTwin ? this.twins : this.inboxes;
     return (action$) =>
       new Observable<Input>((subscriber) => {
         const transfers = new Set<string>();
@@ -58,9 +72,9 @@ export class SimulatedNetwork {
           enter(() => {
             if (!subscriber.closed) subscriber.next(receive());
           });
-        this.inboxes.set(id, inbox);
+        inboxes.set(id, inbox);
         subscriber.add(() => {
-          if (this.inboxes.get(id) === inbox) this.inboxes.delete(id);
+          if (inboxes.get(id) === inbox) inboxes.delete(id);
         });
         const onSent = (to: string): void => {
           transfers.delete(to);
@@ -103,20 +117,24 @@ export class SimulatedNetwork {
 
   private sendBytes(link: Link, bytes: Uint8Array): void {
     this.messages += 1;
-    for (const delayMs of this.delays(link)) {
-      this.world.time.after(delayMs, () => this.arrive(link, bytes));
-    }
-  }
-
-  private arrive({ name, to }: Link, bytes: Uint8Array): void {
     const { history } = this.world;
-    const inbox = this.inboxes.get(to);
-    if (inbox === undefined || this.cut.has(name)) return;
-    inbox(() => {
+    const receive = (): Input => {
       const message: Message<Uint8Array> = codec.decode(bytes);
       history.digest.addBytes(bytes);
-      history.add(to, markOf[message.type], () => describeMessage(message));
+      history.add(link.to, markOf[message.type], () => describeMessage(message));
       return { type: 'received', message };
+    };
+    for (const delayMs of this.delays(link)) this.deliver(link, delayMs, receive);
+  }
+
+  /** A twin gets what was sent to its id after it has started. */
+  private deliver({ name, to }: Link, delayMs: number, receive: () => Input): void {
+    const succession = this.successions.get(to);
+    const twin = this.twins.get(to);
+    this.world.time.after(delayMs, () => {
+      if (this.cut.has(name) || succession !== this.successions.get(to)) return;
+      this.inboxes.get(to)?.(receive);
+      twin?.(receive);
     });
   }
 
@@ -126,22 +144,12 @@ export class SimulatedNetwork {
     const link = this.link(from, to);
     const bytes = packSnapshot(snapshot, byteCodec);
     const delays = this.delays(link);
-    for (const delayMs of delays) {
-      time.after(3 * delayMs, () => {
-        const inbox = this.inboxes.get(to);
-        if (inbox === undefined || this.cut.has(link.name)) return;
-        inbox(() => {
-          history.digest.addBytes(bytes);
-          history.add(to, 'S', () => describeSnapshot(from, term, snapshot));
-          return {
-            type: 'snapshotReceived',
-            from,
-            term,
-            snapshot: unpackSnapshot(bytes, byteCodec),
-          };
-        });
-      });
-    }
+    const receive = (): Input => {
+      history.digest.addBytes(bytes);
+      history.add(to, 'S', () => describeSnapshot(from, term, snapshot));
+      return { type: 'snapshotReceived', from, term, snapshot: unpackSnapshot(bytes, byteCodec) };
+    };
+    for (const delayMs of delays) this.deliver(link, 3 * delayMs, receive);
     time.after(3 * (delays[0] ?? profile.heartbeatMs), onSent);
   }
 
@@ -177,6 +185,6 @@ const markOf = {
   appendEntriesCall: 'e',
   appendEntriesReply: 'a',
   removalNotice: 'n',
-  exclusionNotice: 'e',
+  exclusionNotice: 'E',
   timeoutNow: 'N',
 } as const satisfies { [T in Message['type']]: string };

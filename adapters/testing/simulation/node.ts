@@ -2,7 +2,7 @@
 import type { OperatorFunction, SchedulerLike } from 'rxjs';
 import { map, Observable, pipe, Subject, Subscription, takeUntil } from 'rxjs';
 import type { LogPosition, RaftConfig, Recovered } from '../../../lib/index.js';
-import { loop } from '../../../lib/index.js';
+import { ConfigError, loop } from '../../../lib/index.js';
 import type { StateMachineInput } from '../../../lib/input.js';
 import { clock } from '../../clock/clock.js';
 import type { StateMachine } from '../../state-machine/state-machine.js';
@@ -58,6 +58,10 @@ export class Member<State, Command, Result> {
   private isNew = true;
   /** It stays down until `replaceDisk`. */
   isDiskLost = false;
+  /** It has lost data, so it may end with a ConfigError. */
+  mayBeExcluded = false;
+  /** False: it starts without `initialVoters`. */
+  isFounder: boolean;
   /** Writes that begin before this moment end at it. */
   stalledUntilMs = 0;
   /** The node crashes after this many more actions. */
@@ -80,11 +84,11 @@ export class Member<State, Command, Result> {
     this.random = Random.of(world.seed, randomStreams.node, number);
     const { profile } = world;
     const { limits, announceCommits, heartbeatMs, electionTimeoutMs } = profile;
-    const isInitialVoter = !profile.createsCluster && parts.initialVoters.includes(id);
+    this.isFounder = !profile.createsCluster && parts.initialVoters.includes(id);
     const sizeOf = (command: Uint8Array): number => command.length;
     const priority = profile.priorities[number % profile.priorities.length] ?? 1;
-    const config = { id, limits, announceCommits, sizeOf, priority };
-    this.config = isInitialVoter ? { ...config, initialVoters: parts.initialVoters } : config;
+    const { rejoins } = profile;
+    this.config = { id, limits, announceCommits, sizeOf, priority, ...(rejoins && { rejoins }) };
     const random = (): number => this.random.next();
     this.clock = clock({ heartbeatMs, electionTimeoutMs, random, scheduler: this.time });
     this.place = this.storePlace();
@@ -125,11 +129,12 @@ export class Member<State, Command, Result> {
     };
     this.running = running;
     this.isStopping = false;
+    const founding = this.isFounder && { initialVoters: parts.initialVoters };
     // `map` and not `tap`, which is slower: every input and action passes here.
     const core = pipe(
       map((input: SimulatedInput) => this.onInput(input)),
       takeUntil(stop$),
-      parts.core({ ...this.config, ...store.recovered }, scheduler),
+      parts.core({ ...this.config, ...founding, ...store.recovered }, scheduler),
       map((action) => this.onAction(action)),
     );
     const done$ = loop<Uint8Array, Uint8Array>(core, {
@@ -146,7 +151,7 @@ export class Member<State, Command, Result> {
     subscription.add(
       done$.subscribe({
         next: () => this.onActionDone(),
-        error: (error: unknown) => world.fail(`${id} died: ${String(error)}`),
+        error: (error: unknown) => this.onError(error),
         complete: () => this.onEnd(),
       }),
     );
@@ -207,6 +212,16 @@ export class Member<State, Command, Result> {
       this.parts.onRestore(id, action.snapshot.data, action.snapshot.position);
     }
     return action;
+  }
+
+  private onError(error: unknown): void {
+    const { id, world } = this;
+    if (!this.mayBeExcluded || !(error instanceof ConfigError)) {
+      world.fail(`${id} died: ${String(error)}`);
+      return;
+    }
+    world.history.add(id, 'x', () => `ends: ${error.message}`);
+    this.crash();
   }
 
   private onActionDone(): void {

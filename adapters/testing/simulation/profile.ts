@@ -16,6 +16,8 @@ const eventKinds = [
 
 export type EventKind = (typeof eventKinds)[number];
 
+export const lostDataKinds = ['wiped-disk', 'copied-disk', 'doubled-node'] as const;
+
 export interface Profile {
   readonly heartbeatMs: number;
   readonly electionTimeoutMs: { readonly minimum: number; readonly jitter: number };
@@ -60,6 +62,12 @@ export interface Profile {
   readonly farTerms: number;
   /** How often a node may lose its disk. */
   readonly lostDisks: number;
+  /** How often a disk may be wiped, copied or doubled. Never together with `lostDisks`. */
+  readonly dataLosses: number;
+  /** See `RaftConfig`. */
+  readonly rejoins: boolean;
+  /** Whether faults wait for the first leader, whose election needs all voters. */
+  readonly beginsCalmly: boolean;
   /** Whether nodes get requests to take over that no leader has sent. */
   readonly hasLateTakeOvers: boolean;
 }
@@ -68,6 +76,7 @@ export function profileOf(seed: number, faults: readonly FaultKind[]): Profile {
   const random = Random.of(seed, randomStreams.profile);
   const farTerms = Random.of(seed, randomStreams.farTerm);
   const lostDisks = Random.of(seed, randomStreams.lostDisk);
+  const lostData = Random.of(seed, randomStreams.lostData);
   const has = (kind: FaultKind): boolean => faults.includes(kind);
   // The default heartbeat of a real cluster is 75 ms.
   const heartbeatMs = random.between(50, 200);
@@ -75,6 +84,8 @@ export function profileOf(seed: number, faults: readonly FaultKind[]): Profile {
   const possible = eventKinds.filter(has);
   const hasManyFaults = random.chance(0.6);
   const chosen = possible.filter(() => random.chance(0.5));
+  const losesDisks = has('lost-disk') && lostDisks.chance(0.3);
+  const losesData = !losesDisks && lostDataKinds.some(has) && lostData.chance(0.5);
   return {
     heartbeatMs,
     electionTimeoutMs: { minimum, jitter: random.between(minimum >> 1, minimum) },
@@ -105,7 +116,10 @@ export function profileOf(seed: number, faults: readonly FaultKind[]): Profile {
     reads: random.oneOf(0.1, 0.4, 0.8),
     driftingClocks: has('clock') && random.chance(0.5),
     farTerms: has('far-term') && farTerms.chance(0.15) ? farTerms.between(1, 8) : 0,
-    lostDisks: has('lost-disk') && lostDisks.chance(0.3) ? lostDisks.between(1, 4) : 0,
+    lostDisks: losesDisks ? lostDisks.between(1, 4) : 0,
+    dataLosses: losesData ? lostData.between(2, 8) : 0,
+    rejoins: losesData && lostData.chance(0.5),
+    beginsCalmly: lostData.chance(0.7),
     hasLateTakeOvers: has('far-term'),
   };
 }

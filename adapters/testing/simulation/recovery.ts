@@ -60,7 +60,9 @@ export class Recovery<State, Command> {
     const { random } = this;
     let chosen = [...this.context.members.keys()];
     // After the loss of a disk, the others may be needed for the entries that it had.
-    if (random.chance(0.4) || this.context.world.decisions.counts['lost-disk'] > 0) return chosen;
+    const { counts } = this.context.world.decisions;
+    const losses = counts['lost-disk'] + counts['wiped-disk'] + counts['copied-disk'];
+    if (random.chance(0.4) || losses > 0) return chosen;
     const configs = this.possibleConfigs();
     if (configs.length === 0) return chosen;
     for (const id of [...chosen]) {
@@ -148,10 +150,10 @@ export class Recovery<State, Command> {
   }
 
   private hasConverged(leader: NodeView): boolean {
-    const { members, operations, world } = this.context;
+    const { members, operations, world, clients } = this.context;
     const config = leader.log.latestConfig;
     if (this.write !== 'done' || config === null || isJointConsensus(config)) return false;
-    if (this.pendingOperations(leader).length > 0) return false;
+    if (this.pendingOperations(leader).length > 0 || clients.areChangesBlocked) return false;
     const ids = uniqueNodes(config).filter((id) => this.healthy.includes(id));
     const machines = ids.map((id) => members.get(id)?.running?.machine);
     const isEverywhere = ids.every((id, at) => {
@@ -195,6 +197,7 @@ export class Recovery<State, Command> {
     if (this.write !== 'done') return 'no commit after the faults ended';
     const pending = this.pendingOperations(leader);
     if (pending.length > 0) return `no answer to operations ${pending.join()}`;
+    if (this.context.clients.areChangesBlocked) return 'a node that lost its data has not rejoined';
     const { id, term, log } = leader;
     const others = uniqueNodes(log.latestConfig ?? noCluster)
       .filter((each) => this.healthy.includes(each) && each !== id)

@@ -26,4 +26,5 @@ export const randomStreams = {
   recovery: 7,
   farTerm: 8,
   lostDisk: 9,
+  lostData: 10,
 } as const;

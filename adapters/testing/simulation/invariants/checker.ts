@@ -8,13 +8,14 @@
  * - (7) committed entries are durable on a quorum, (8) messages wait for what they depend on
  * - (9) a leader only appends to its log, (10) the configuration is the latest in the log
  * - (11) elections begin with a pre-vote
- * - (G11) no vote for a log without the entries of a lost disk
+ * - (G11) no vote for a log without the entries of a lost disk, and none of a second process
  * - (S) the store keeps what it acknowledged, (H) correct nodes never send invalid messages,
  *   (R) messages keep to the limits
  */
-import { lastIndex } from '../../../../lib/index.js';
+import { lastIndex, origin } from '../../../../lib/index.js';
 import type {
   Action,
+  ClusterConfig,
   Input,
   Limits,
   LogPosition,
@@ -25,6 +26,7 @@ import { CommitChecker } from './commits.js';
 import { MessageChecker } from './messages.js';
 import type { ModelEntry } from './model-log.js';
 import { modelEntries } from './model-log.js';
+import type { DiskView } from './node-view.js';
 import { NodeView } from './node-view.js';
 
 export type SimulatedAction = Action<Uint8Array, Uint8Array>;
@@ -38,6 +40,8 @@ export class InvariantChecker {
    * A message had a term far ahead: nodes may drop messages as invalid until they have caught up.
    */
   hasFarTerms = false;
+  /** Each configuration that a node has used, with its index. */
+  private readonly configs: { readonly index: number; readonly config: ClusterConfig }[] = [];
   private readonly messages: MessageChecker;
   private changed: NodeView[] = [];
   /** The leader of each term. */
@@ -83,6 +87,13 @@ export class InvariantChecker {
     return { term, index: this.elected.has(term) ? Infinity : 0 };
   }
 
+  /** The latest committed configuration, and those that may still be committed. */
+  get possibleConfigs(): ClusterConfig[] {
+    const { lastIndex, latestConfig } = this.commits;
+    const newer = this.configs.filter(({ index }) => index > lastIndex);
+    return [latestConfig, ...newer].flatMap(({ config }) => config ?? []);
+  }
+
   onStart(id: string, recovered: Recovered<Uint8Array, Uint8Array>): void {
     const found = this.view(id).start(recovered);
     this.hold(found, `(S) the store of ${id} lost an acknowledged write`);
@@ -92,6 +103,12 @@ export class InvariantChecker {
   onReplaced(id: string, lostPosition: LogPosition): void {
     this.view(id).replaceDisk(lostPosition.term);
     this.messages.onReplaced(id, lostPosition);
+  }
+
+  /** The node has ended, and will start on this disk. */
+  onSwapped(id: string, disk: DiskView): void {
+    this.view(id).swapDisk(disk);
+    this.messages.onReplaced(id, origin);
   }
 
   onEnd(id: string): void {
@@ -120,6 +137,7 @@ export class InvariantChecker {
         return;
       case 'configChanged':
         view.config = action.config;
+        if (action.index > this.commits.lastIndex) this.configs.push(action);
         return;
       case 'persist':
         this.onPersist(view, action);
@@ -232,9 +250,11 @@ export class InvariantChecker {
 
   private onDropped(id: string, action: Extract<SimulatedAction, { type: 'dropped' }>): void {
     const { from, reason } = action;
+    if (reason === 'emptied' && from !== null) this.view(from).isReported = true;
     const isExpected =
       reason !== 'contradiction' &&
       reason !== 'fromSelf' &&
+      reason !== 'otherCluster' &&
       (reason !== 'invalid' || this.hasFarTerms);
     this.hold(isExpected, `(H) ${id} drops a message of ${from ?? 'itself'}: ${reason}`);
   }

@@ -89,7 +89,11 @@ export class CommitChecker {
    * may also be committed by a quorum of the previous configuration.
    */
   private checkQuorum({ id, log, config: reported }: NodeView, position: LogPosition): void {
-    const has = (each: string): boolean => this.views.get(each)?.disk.log.has(position) ?? false;
+    const has = (each: string): boolean => {
+      const view = this.views.get(each);
+      if (view === undefined) return false;
+      return view.disk.log.has(position) || view.lostLogs.some((lost) => lost.has(position));
+    };
     const configs = [reported, log.latestConfig, log.configAt(position.index)];
     const isDurable = configs.some((config) => config !== null && isQuorum(config, has));
     this.hold(isDurable, `(7) ${id} commits ${position.index}, which is not durable on a quorum`);

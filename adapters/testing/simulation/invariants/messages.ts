@@ -1,6 +1,7 @@
 /** Checks messages: each depends on durable state only, and none exceeds the limits. */
 import type { Limits, LogPosition, Message } from '../../../../lib/index.js';
 import { isVoter, noCluster } from '../../../../lib/cluster-config.js';
+import { joiningVote } from '../../../../lib/own-data.js';
 import { comparePositions, origin } from '../../../../lib/position.js';
 import type { CommitChecker } from './commits.js';
 import { isQuorum } from './commits.js';
@@ -41,7 +42,7 @@ export class MessageChecker {
     const isGrown = disk.currentTerm >= (this.terms.get(id) ?? 0);
     this.hold(isGrown, `(6) the durable term of ${id} went back`);
     this.terms.set(id, disk.currentTerm);
-    if (disk.votedFor === null) return;
+    if (disk.votedFor === null || disk.votedFor === joiningVote) return;
     const key = `${id}/${disk.currentTerm}`;
     const known = this.votes.get(key) ?? disk.votedFor;
     this.hold(known === disk.votedFor, `(6) ${id} votes twice in term ${disk.currentTerm}`);
@@ -60,8 +61,8 @@ export class MessageChecker {
     switch (message.type) {
       case 'preVoteCall':
         this.checkLostEntries(id, message.lastPosition);
+        if (message.round !== view.preVoteRound) view.preVotes.clear();
         view.preVoteRound = message.round;
-        view.preVotes.clear();
         return;
       case 'preVoteReply':
         this.hold(view.role !== 'leader', `(11) leader ${id} would vote for another node`);
@@ -90,6 +91,12 @@ export class MessageChecker {
         return;
       case 'removalNotice':
         this.onNotice(view, message.position);
+        return;
+      case 'exclusionNotice':
+        this.hold(
+          message.reason === 'emptied',
+          `(H) ${id} takes a node for one of another cluster`,
+        );
         return;
       case 'timeoutNow':
         this.onTimeoutNow(view);

@@ -6,6 +6,7 @@ import type {
   Snapshot,
   StorageAction,
 } from '../../../../lib/index.js';
+import { joiningVote } from '../../../../lib/own-data.js';
 import type { ModelEntry } from './model-log.js';
 import { modelEntries, ModelLog } from './model-log.js';
 
@@ -21,12 +22,27 @@ interface Write {
 export class DiskView {
   currentTerm = 0;
   votedFor: string | null = null;
+  isCopy = false;
   log = new ModelLog();
+
+  static of(recovered: Recovered<Uint8Array, Uint8Array>): DiskView {
+    const { snapshot, entries } = recovered;
+    const view = new DiskView();
+    const [after, list] = [snapshot?.position.index ?? 0, entries && modelEntries(entries)];
+    view.write({ sequence: 0, hardState: recovered, snapshot, after, list });
+    return view;
+  }
+
+  /** False while the node has no entry of a leader, or has to catch up before it counts. */
+  get hasOwnData(): boolean {
+    return this.log.lastPosition.term > 0 && this.votedFor !== joiningVote && !this.isCopy;
+  }
 
   write({ hardState, snapshot, after, list }: Write): void {
     if (hardState !== null) {
       this.currentTerm = hardState.currentTerm;
       this.votedFor = hardState.votedFor;
+      this.isCopy = hardState.isCopy ?? false;
     }
     if (snapshot !== null) this.log.installSnapshot(snapshot.position, snapshot.config);
     if (list !== null) this.log.replaceAfter(after, list);
@@ -36,6 +52,7 @@ export class DiskView {
     const copy = new DiskView();
     copy.currentTerm = this.currentTerm;
     copy.votedFor = this.votedFor;
+    copy.isCopy = this.isCopy;
     copy.log = this.log.copy();
     return copy;
   }
@@ -57,6 +74,10 @@ export class NodeView {
   isUp = false;
   generation = 0;
   disk = new DiskView();
+  /** The logs on its former disks. A leader may still count what the node has acknowledged. */
+  readonly lostLogs: ModelLog[] = [];
+  /** A leader has reported it as `emptied` since its disk was replaced. */
+  isReported = false;
   /** Includes entries that are not durable yet. */
   log = new ModelLog();
   /** Unacknowledged writes. */
@@ -85,6 +106,16 @@ export class NodeView {
     this.disk = new DiskView();
     this.disk.currentTerm = currentTerm;
     this.writes = [];
+  }
+
+  /** Replaces the disk by an empty one, or by a copy of an earlier state. */
+  swapDisk(disk: DiskView): void {
+    this.lostLogs.push(this.disk.log);
+    this.disk = disk;
+    this.log = disk.log.copy();
+    this.writes = [];
+    this.generation = 0;
+    this.isReported = false;
   }
 
   /**

@@ -138,7 +138,8 @@ export class OperationHistory {
   onChanged(operation: Operation, position: LogPosition, isCommitted: boolean): void {
     const { id, minConfigIndex, node } = operation;
     this.hold(isCommitted, `(D20) ${node} reports change ${id} before it is committed`);
-    const isInOrder = position.index > minConfigIndex;
+    // A founder that has lost its disk may create the same cluster again.
+    const isInOrder = position.index > minConfigIndex || operation.kind === 'create';
     this.hold(isInOrder, `(linearizable) change ${id} has a lower index than an earlier one`);
     this.acknowledgedIndex = Math.max(this.acknowledgedIndex, position.index);
     this.end(operation, 'done');
