@@ -1,10 +1,11 @@
 /** Planted bugs that the search must find within the bounds of the gate. */
 import type { Mutant } from '../mutants/mutant.js';
 import { existing } from '../mutants/mutants.js';
+import type { lostData } from './lost-data.js';
 import type { ScenarioName } from './scenarios.js';
 
 export interface Bug extends Pick<Mutant, 'name' | 'file' | 'before' | 'after'> {
-  readonly scenario: ScenarioName;
+  readonly scenario: ScenarioName | keyof typeof lostData;
   /** The beginning of the rule that it breaks. */
   readonly rule: string;
 }
@@ -150,5 +151,63 @@ export const bugs: readonly Bug[] = [
     after: "return { type: 'takePart' };",
     scenario: 'a disk emptied after a commit',
     rule: '(3) Leader Completeness',
+  },
+  {
+    ...existing('a majority founds a cluster'),
+    scenario: 'a first election of all voters',
+    rule: '(1) Election Safety',
+  },
+  {
+    ...existing('an empty voter handles a vote request of a begun cluster'),
+    scenario: 'an emptied voter',
+    rule: '(3) Leader Completeness',
+  },
+  {
+    ...existing('a joining node votes'),
+    scenario: 'an emptied voter that rejoins',
+    rule: '(3) Leader Completeness',
+  },
+  {
+    ...existing('a node without a log does not join first'),
+    scenario: 'a founder that joins again',
+    rule: '(3) Leader Completeness',
+  },
+  {
+    ...existing('a node ends its joining with the first call'),
+    scenario: 'a founder that joins again',
+    rule: '(3) Leader Completeness',
+  },
+  {
+    ...existing('a leader sends entries to an emptied voter'),
+    scenario: 'a deposed leader and a voter without its data',
+    rule: '(linearizable)',
+  },
+  {
+    ...existing('a copy follows a leader as a voter'),
+    scenario: 'a deposed leader and a voter without its data',
+    rule: '(linearizable)',
+  },
+  {
+    ...existing('a leader feeds a joining learner without a quorum'),
+    scenario: 'a deposed leader and its former learner',
+    rule: '(3) Leader Completeness',
+  },
+  {
+    ...existing('a copy counts at once'),
+    scenario: 'an older copy',
+    rule: '(3) Leader Completeness',
+  },
+  {
+    ...existing('a copy votes for a log that is behind another voter'),
+    scenario: 'an older copy',
+    rule: '(3) Leader Completeness',
+  },
+  {
+    name: 'a copy keeps its older term',
+    file: 'lib/own-data.ts',
+    before: 'copy.term = Math.max(copy.term, term);',
+    after: '',
+    scenario: 'a copy from before a vote',
+    rule: '(1) Election Safety',
   },
 ];

@@ -28,6 +28,7 @@ const ignored = new Set([
   'patience',
   'overdueCall',
   'checkpoint',
+  'stall',
 ]);
 
 /** `startPreVote` resets these fields, and they are read only while `preVoting`. */

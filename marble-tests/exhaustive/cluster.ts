@@ -1,5 +1,5 @@
 /** One run of a cluster, step by step. It prepares a scenario, and replays a diagram. */
-import type { Message, NodeId } from '../../lib/index.js';
+import type { ClusterConfig, Message, NodeId } from '../../lib/index.js';
 import type { Envelope, Event, Mark } from './events.js';
 import type { Output, Setup } from './member.js';
 import { Member } from './member.js';
@@ -9,7 +9,7 @@ import { contradiction } from './properties.js';
 export class Cluster {
   readonly facts: Fact[] = [];
   inFlight: Envelope[] = [];
-  readonly nodes: ReadonlyMap<NodeId, { readonly member: Member; readonly events: Event[] }>;
+  readonly nodes: Map<NodeId, { readonly member: Member; readonly events: Event[] }>;
 
   /** `ids` has a letter for each node. */
   constructor(
@@ -38,9 +38,25 @@ export class Cluster {
         this.inFlight.push(output);
         return [];
       }
+      if (output.type === 'replaced') this.inFlight = this.inFlight.filter(({ to }) => to !== id);
       this.facts.push(output);
       return this.facts.flatMap((fact) => contradiction(fact, output) ?? []);
     });
+  }
+
+  /** Proposes a configuration to a leader. */
+  configure(id: NodeId, config: ClusterConfig): this {
+    const input = { type: 'configProposed', proposal: 0, config } as const;
+    this.perform(id, { type: 'envelope', to: id, input });
+    return this;
+  }
+
+  /** Adds the second process of `Setup.doubled`, with a copy of the disk. It does not run yet. */
+  double(id: NodeId): this {
+    const events: Event[] = [...(this.nodes.get(id)?.events ?? []), 'k', 'z'];
+    const name = id.toUpperCase();
+    this.nodes.set(name, { member: this.memberAfter(name, events), events });
+    return this;
   }
 
   eventOf(mark: Mark): Event {
@@ -75,8 +91,13 @@ export class Cluster {
 
   /** Loses the messages in flight. */
   lose({ except }: { readonly except?: Message['type'] } = {}): this {
+    return this.keep((_, { type }) => type === except);
+  }
+
+  /** Loses all other messages in flight. */
+  keep(isKept: (to: NodeId, message: Message<string>) => boolean): this {
     this.inFlight = this.inFlight.filter(
-      ({ input }) => input.type === 'received' && input.message.type === except,
+      ({ to, input }) => input.type === 'received' && isKept(to, input.message),
     );
     return this;
   }

@@ -79,7 +79,7 @@ export function violationIn(
 function describe({ input }: Envelope): string {
   const { type, ...fields } = input.type === 'received' ? input.message : input;
   const words = Object.entries(fields).flatMap(([name, value]: [string, unknown]) => {
-    if (name === 'priority' || value === false) return [];
+    if (name === 'priority' || name === 'clusterId' || value === false) return [];
     return value === true ? [name] : [name, formatValue(value)];
   });
   return [type, ...words].join(' ');
@@ -87,6 +87,7 @@ function describe({ input }: Envelope): string {
 
 function formatValue(value: unknown): string {
   if (typeof value === 'string' || typeof value === 'number') return String(value);
+  if (Array.isArray(value)) return value.join('');
   const part = value as LogPosition | LogEntries | Snapshot;
   if ('position' in part) return formatValue(part.position);
   if ('index' in part) return `${part.term}.${part.index}`;

@@ -16,7 +16,11 @@ export type Mark =
   | 'h' // A client asks the node to hand the leadership over.
   | 's' // The node takes a snapshot.
   | 'e' // The node restarts with an empty disk.
-  | 'd'; // That node decides on the answers to its start.
+  | 'n' // The same, without `initialVoters`.
+  | 'k' // An operator keeps a copy of the disk.
+  | 'o' // The node restarts on that older copy, or else on a copy of its current disk.
+  | 'z' // The process ends. It ignores all events until it restarts.
+  | 'd'; // A node with start rules decides on the answers to its start.
 
 export interface Envelope {
   readonly type: 'envelope';

@@ -31,9 +31,7 @@ export const features = {
   'a non-voter': {
     prepare: (cluster, { ids, voters }) => {
       const config = { voters: voters.split(''), newVoters: [], nonVoters: ['n'] };
-      const input = { type: 'configProposed', proposal: 0, config } as const;
-      cluster.perform('a', { type: 'envelope', to: 'a', input });
-      cluster.settle(ids).at('a', 't').settle(ids);
+      cluster.configure('a', config).settle(ids).at('a', 't').settle(ids);
     },
     allows: () => [['n', 't']],
     reaches: () => [message({ type: 'appendEntriesReply', from: 'n', refused: false })],

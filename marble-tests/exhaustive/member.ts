@@ -1,4 +1,5 @@
 /** One real `Node`, with a disk, a state machine and a client. Nothing happens by itself. */
+import { PlainNode } from '../../adapters/lab/run/rules.js';
 import type {
   Action,
   ClusterConfig,
@@ -6,8 +7,9 @@ import type {
   LogEntries,
   NodeId,
   RaftConfig,
+  Recovered,
 } from '../../lib/index.js';
-import { Node, positionedEntries } from '../../lib/index.js';
+import { ConfigError, Node, positionedEntries } from '../../lib/index.js';
 import { Disk } from '../lib/disk.js';
 import type { Envelope, Event } from './events.js';
 import type { Fact } from './properties.js';
@@ -25,7 +27,11 @@ export interface Setup {
   readonly voters: readonly NodeId[];
   readonly config?: Config;
   /** What `c` proposes. */
-  readonly change?: ClusterConfig | undefined;
+  readonly change?: ClusterConfig | ((current: ClusterConfig) => ClusterConfig) | undefined;
+  /** Without the rules for lost data, as a `raft` without `recovered`. */
+  readonly isPlain?: boolean;
+  /** A voter whose messages also go to a second process. Its name is the capital letter. */
+  readonly doubled?: NodeId;
   /** The target of `h`. By default, the leader chooses one. */
   readonly successor?: NodeId;
   readonly member?: typeof Member;
@@ -40,17 +46,26 @@ export class Member {
   private tally = new Tally();
   private isJoining = false;
   private outputs: Output[] = [];
+  readonly id: NodeId;
+  private isFounder: boolean;
+  private isDown = false;
+  /** It has lost data, so it may end with a ConfigError. */
+  private isReplaced = false;
+  private backup: Recovered<string, string> | null = null;
 
   constructor(
-    readonly id: NodeId,
+    readonly name: string,
     protected readonly setup: Setup,
   ) {
-    this.node = this.start({});
+    this.id = name.toLowerCase();
+    this.isFounder = setup.voters.includes(this.id);
+    this.node = this.start({ generation: 0 });
     this.takeActions();
   }
 
   /** The events that need no message, and that no bound counts. */
   get freeEvents(): Event[] {
+    if (this.isDown) return [];
     return this.disk.writes.length > 0 ? ['m', 'w'] : ['m'];
   }
 
@@ -60,18 +75,54 @@ export class Member {
     try {
       this.handle(event);
     } catch (error) {
-      this.fail(`(E) ${this.id} throws: ${(error as Error).message}`);
+      if (this.isReplaced && error instanceof ConfigError) {
+        this.end();
+        this.outputs = [{ type: 'excluded', id: this.name }];
+      } else this.fail(`(E) ${this.id} throws: ${(error as Error).message}`);
     }
     return this.outputs;
   }
 
   protected handle(event: Event): void {
     if (event === 'x') this.restart();
+    else if (event === 'e' || event === 'n') this.wipe(event === 'e');
+    else if (event === 'o') this.replace(diskOf(this.backup ?? this.saved));
+    else if (this.isDown) return;
+    else if (event === 'k') this.backup = this.saved;
+    else if (event === 'z') this.end();
     else if (event === 'j') this.isJoining = true;
     else {
       const input = this.inputOf(event);
       if (input !== null) this.handleInput(input);
     }
+  }
+
+  /** What a restart would find. */
+  private get saved(): Recovered<string, string> {
+    const recovered = this.disk.recover();
+    this.disk.generation -= 1;
+    return recovered;
+  }
+
+  private wipe(mayFound: boolean): void {
+    this.isFounder &&= mayFound;
+    this.replace(new Disk());
+  }
+
+  private replace(disk: Disk<string, string>): void {
+    this.disk = disk;
+    this.backup = null;
+    this.isReplaced = true;
+    this.outputs.push({ type: 'replaced', id: this.name });
+    this.restart();
+  }
+
+  /** The restart makes all ended processes with the same disk equal. */
+  private end(): void {
+    this.restart();
+    this.disk.crash(0);
+    this.outputs = [];
+    this.isDown = true;
   }
 
   private inputOf(event: Event): Input<string, string> | null {
@@ -89,8 +140,11 @@ export class Member {
         return { type: 'timedOut' };
       case 'p':
         return node.role === 'leader' ? this.nextCommand() : null;
-      case 'c':
-        return setup.change ? { type: 'configProposed', proposal: 0, config: setup.change } : null;
+      case 'c': {
+        const { change } = setup;
+        const config = typeof change === 'function' ? change(node.config) : change;
+        return config ? { type: 'configProposed', proposal: 0, config } : null;
+      }
       case 'u':
         return { type: 'configProposed', proposal: 0, config: unsafeChangeOf(node.config) };
       case 'h':
@@ -114,6 +168,9 @@ export class Member {
     if (input.type === 'readRequested') tally.onReadRequested(before);
     node.handle(input);
     const after = viewOf(node);
+    // Only a network can tell two processes apart that both have the data of their id.
+    const isSecond = this.name !== this.id && this.isReplaced;
+    if (isSecond && node['state'].own.copy?.missing.length === 0) return this.end();
     this.check('T', brokenTransition(before, input, after));
     this.onStep(before, after);
     if (this.isJoining) this.isJoining = false;
@@ -130,8 +187,9 @@ export class Member {
       if (hasLed) this.fail(`(9) Leader Append-Only: ${id} removes entries from its log`);
       outputs.push({ type: 'truncated', id });
     }
+    if (hasLed && role === 'leader') this.check('Q', this.tally.onAppended(before, after));
     if (!hasLed && role === 'leader') {
-      outputs.push({ type: 'elected', id, term, base: base.index, terms });
+      outputs.push({ type: 'elected', id: this.name, term, base: base.index, terms });
       this.check(
         'Q',
         this.tally.onElected(after, disk.currentTerm === term && disk.votedFor === id),
@@ -147,8 +205,8 @@ export class Member {
 
   private start(recovered: Config): Node<string, string> {
     const { id, setup } = this;
-    const first = setup.voters.includes(id) && { initialVoters: setup.voters };
-    return new Node({ ...setup.config, ...first, ...recovered, id });
+    const first = this.isFounder && { initialVoters: setup.voters };
+    return new (setup.isPlain ? PlainNode : Node)({ ...setup.config, ...first, ...recovered, id });
   }
 
   protected restart(config: Config = {}): void {
@@ -156,7 +214,7 @@ export class Member {
     this.node = this.start({ ...this.disk.recover(), ...config });
     this.state = '';
     this.tally = new Tally();
-    this.isJoining = false;
+    this.isJoining = this.isDown = false;
     this.takeActions();
   }
 
@@ -254,6 +312,7 @@ export class Member {
 
   protected send(to: NodeId, input: Envelope['input']): void {
     this.outputs.push({ type: 'envelope', to, input });
+    if (to === this.setup.doubled) this.send(to.toUpperCase(), input);
   }
 
   private check(group: 'Q' | 'T', broken: string | null): void {
@@ -263,6 +322,17 @@ export class Member {
   private fail(rule: string): void {
     this.outputs.push({ type: 'broken', rule });
   }
+}
+
+/** A disk with this content, which is marked as a copy. */
+function diskOf(content: Recovered<string, string>): Disk<string, string> {
+  const { generation, snapshot, entries, ...hardState } = content;
+  const disk = new Disk<string, string>();
+  disk.generation = generation - 1;
+  const write = { sequence: 0, hardState: { ...hardState, isCopy: true }, snapshot, entries };
+  disk.writes.push({ type: 'persist', ...write });
+  disk.complete();
+  return disk;
 }
 
 /** Leaves one voter, although the others are a quorum: the first of three, or else a new node. */

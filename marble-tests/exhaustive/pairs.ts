@@ -1,6 +1,6 @@
 /** A scenario for each pair of features, and each number of voters that fits into four nodes. */
 import type { ClusterConfig, NodeId } from '../../lib/index.js';
-import { clusterOf, toDemoted, toJointConsensus } from '../../lib/index.js';
+import { clusterOf, isMember, toDemoted, toJointConsensus } from '../../lib/index.js';
 import type { Bounds } from './bounds.js';
 import type { Cluster } from './cluster.js';
 import type { Cast, Feature, FeatureName } from './features.js';
@@ -34,6 +34,9 @@ function compose(pair: readonly FeatureName[], voters: string): [string, Scenari
   const prepare = (): Cluster => {
     const config = { announceCommits: false, limits: { trailingEntries: 0 } };
     const cluster = led({ voters: members.voters, config, successor, change }, ids);
+    // A new voter must have been a learner.
+    const added = change?.newVoters.filter((id) => !isMember(members, id)) ?? [];
+    if (added.length > 0) cluster.configure('a', { ...members, nonVoters: added }).settle(ids);
     for (const part of parts) part.prepare?.(cluster, cast);
     // A heartbeat is on its way when the search begins.
     return cluster.at('a', 't');

@@ -18,6 +18,10 @@ export type Fact =
   | { type: 'answered' | 'truncated' | 'restored'; id: NodeId }
   /** A node has applied the configuration at this index. It serves `Scenario.reaches`, too. */
   | { type: 'reconfigured'; index: number }
+  /** A process starts on another disk, so the messages to its predecessor are lost. */
+  | { type: 'replaced'; id: NodeId }
+  /** Such a process has ended with a ConfigError. It serves `Scenario.reaches`. */
+  | { type: 'excluded'; id: NodeId }
   /** A violation that one node shows alone. */
   | { type: 'broken'; rule: string };
 

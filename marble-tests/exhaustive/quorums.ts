@@ -19,6 +19,8 @@ export class Tally {
   /** By node, the highest index that it has acknowledged, and the newest round of its replies. */
   private readonly indexes = new Map<NodeId, number>();
   private readonly rounds = new Map<NodeId, number>();
+  /** The nodes that have acknowledged entries and have not said that they join. */
+  private readonly joined = new Set<NodeId>();
   private sentRound = 0;
   /** For each waiting read, oldest first, the last round that was sent before it. */
   private readonly reads: number[] = [];
@@ -35,6 +37,7 @@ export class Tally {
     } else if (message.type === 'appendEntriesReply' && role === 'leader') {
       raise(this.rounds, from, message.round);
       if (!message.refused) raise(this.indexes, from, message.lastPosition.index);
+      if (!message.refused && message.priority >= 0) this.joined.add(from);
     }
   }
 
@@ -63,6 +66,13 @@ export class Tally {
     const configs = [configAt(after, index), configAt(before, Infinity)];
     if (configs.some((config) => isQuorum(config, hasEntry))) return null;
     return 'commits an entry that no quorum has on disk';
+  }
+
+  /** A voter that still joins would give no vote. */
+  onAppended(before: View, after: View): string | null {
+    const { nonVoters } = configAt(before, Infinity);
+    const promoted = configAt(after, Infinity).newVoters.filter((id) => nonVoters.includes(id));
+    return promoted.every((id) => this.joined.has(id)) ? null : 'promotes a learner that joins';
   }
 
   /** A quorum must have answered a call that was sent after the read arrived (§8). */

@@ -28,7 +28,7 @@ function plainSearch(cluster: Cluster, bounds: Bounds): Map<string, number> {
   const nodeOf = (member: Member, events: Event[]) =>
     cached(names, textOf(member), () => ({
       number: names.size,
-      id: member.id,
+      id: member.name,
       events,
       free: member.freeEvents,
     }));
@@ -63,13 +63,15 @@ function plainSearch(cluster: Cluster, bounds: Bounds): Map<string, number> {
           return { next: nodeOf(member, [...node.events, event]), texts: sent };
         });
         const others = texts.filter((text) => !text.includes('appendEntriesCall'));
-        const added = (left.includes('a') ? texts : others).filter((each) => !known.includes(each));
+        const isReplaced = texts.some((text) => text.includes('"replaced"'));
+        const kept = known.filter((text) => !isReplaced || !text.includes(`"to":"${node.id}"`));
+        const added = (left.includes('a') ? texts : others).filter((each) => !kept.includes(each));
         const used = others.length < texts.length ? 'a' : '';
         const rest = left.replace(markOf(event) ?? '', '').replace(used, '');
         const after = {
           nodes: state.nodes.map((each, at) => (at === place ? next : each)),
           left: state.left.map((each, at) => (at === place ? rest : each)),
-          set: added.length === 0 ? state.set : setOf([...known, ...added]),
+          set: added.length === 0 ? state.set : setOf([...kept, ...added]),
           length: state.length + 1,
         };
         const number = cached(numbers, after.set, () => numbers.size);
@@ -105,6 +107,7 @@ function reducedSearch(cluster: Cluster, bounds: Bounds): string[] {
 it.each([
   ['a first election', { at: { a: 't', c: 'x' }, rounds: 0 }],
   ['a first election', { at: { a: 't' }, rounds: 1 }],
+  ['a first election of all voters', { at: { a: 't', c: 'e' }, rounds: 0 }],
   ['commands and reads', { at: { a: 'pr', b: 'x' }, rounds: 1 }],
   ['commands and reads', { at: { a: 'pr' }, rounds: 2 }],
   ['a snapshot during a write', { at: { a: 'j', b: 'a' }, rounds: 0 }],

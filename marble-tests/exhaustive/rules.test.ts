@@ -6,8 +6,8 @@ it.each([
   {
     rule: 'leads without the votes of a quorum',
     file: 'lib/election.ts',
-    before: '(id) => state.votes.has(id)',
-    after: '() => true',
+    before: 'hasWon(state, state.votes)',
+    after: 'true',
     scenario: 'a second election, reads, 4 voters',
   },
   {
@@ -65,6 +65,13 @@ it.each([
     before: 'remaining.length === from.voters.length - 1',
     after: 'true',
     scenario: 'a change of members, reads, 3 voters',
+  },
+  {
+    rule: 'promotes a learner that joins',
+    file: 'lib/membership.ts',
+    before: '(isStored && match < Math.max(awaited ?? 0, state.termStart))',
+    after: 'false',
+    scenario: 'a founder that joins again',
   },
 ])('reports a node that $rule, in $scenario', async ({ rule, scenario, ...change }) => {
   const { scenarioNamed, search } = await buildWith({ name: rule, ...change });

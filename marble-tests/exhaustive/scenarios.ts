@@ -22,7 +22,7 @@ const abc = clusterOf(voters);
 /** A leader sends its commit index with the next call, which saves a round for each command. */
 const config = { announceCommits: false };
 
-const fresh = (setup: Partial<Setup> = {}, ids = 'abc'): Cluster =>
+export const fresh = (setup: Partial<Setup> = {}, ids = 'abc'): Cluster =>
   new Cluster(ids, { voters, config, ...setup }).settle(ids);
 
 /** a leads term 1, and all nodes know that its no-op at index 2 is committed. */
@@ -33,19 +33,17 @@ export const led = (setup: Partial<Setup> = {}, ids = 'abc'): Cluster =>
 function replacing(removed: readonly string[]): Cluster {
   const learning: ClusterConfig = { ...abc, nonVoters: ['d'] };
   const cluster = led({ change: toJointConsensus(learning, ['d'], removed) }, 'abcd');
-  const input = { type: 'configProposed', proposal: 0, config: learning } as const;
-  cluster.perform('a', { type: 'envelope', to: 'a', input });
-  return cluster.settle('abcd').at('a', 't').settle('abcd').at('a', 'c');
+  return cluster.configure('a', learning).settle('abcd').at('a', 't').settle('abcd').at('a', 'c');
 }
 
 /** Calls have one entry, so an old entry can reach a majority before the leader's no-op does. */
 const oneByOne = { ...config, limits: { entriesInFlight: 1 } };
 
-const elected = (id: string, term: number): object => ({ type: 'elected', id, term });
+export const elected = (id: string, term: number): object => ({ type: 'elected', id, term });
 
 export const scenarios = {
   'a first election': {
-    prepare: () => fresh({ config: {} }),
+    prepare: () => fresh({ config: {}, isPlain: true }),
     alike: 'abc',
     reaches: [{ type: 'elected' }],
     gate: [
@@ -57,6 +55,23 @@ export const scenarios = {
       { anywhere: 'ttt', rounds: 0 },
       { anywhere: 'ttx', rounds: 1 },
       { anywhere: 'tt', rounds: 2 },
+    ],
+  },
+  'a first election of all voters': {
+    prepare: () => fresh({ config: {} }),
+    alike: 'abc',
+    reaches: [{ type: 'elected' }],
+    gate: [
+      { anywhere: 'ttx', rounds: 0 },
+      { anywhere: 'tte', rounds: 0 },
+      { anywhere: 'ttn', rounds: 0 },
+      { anywhere: 'tto', rounds: 0 },
+      { at: { a: 'ta', b: 't' }, anywhere: 'e', rounds: 0 },
+    ],
+    campaign: [
+      { anywhere: 'ttte', rounds: 0 },
+      { anywhere: 'ttko', rounds: 0 },
+      { anywhere: 'tte', rounds: 1 },
     ],
   },
   'commands and reads': {

@@ -12,6 +12,9 @@
  *    reaches by silent steps. A covered state is not explored.
  * 4. **Equal states count once.** See `canonical.ts`, and the symmetry in `bounds.ts`.
  *
+ * The only exception to 1 is the replacement of a disk, which removes the messages to that process.
+ * Silent steps of other nodes stay possible after it.
+ *
  * `reductions.test.ts` compares the result with that of a search without them.
  */
 import { getHeapStatistics } from 'node:v8';
@@ -146,7 +149,7 @@ class Search {
         for (const event of local.events.concat(inbox, local.left.includes('r') ? [read] : [])) {
           const step = this.steps.stepOf(local, event);
           if (step === null) continue;
-          const isSilent = step.items.every((item) => items.has(item));
+          const isSilent = step.items.every((item) => items.has(item) && !isReplacement(item));
           if (isSilent && silent.has(step.next)) continue;
           const trail = { before, id, event, length: lengthOf(before) + 1 };
           const locals = state.locals.map((each, at) => (at === place ? step.next : each));
@@ -166,7 +169,7 @@ class Search {
     trail: Trail | null,
   ): void {
     const key = keyOf(locals);
-    const bits = added.reduce((sum, { bit }) => sum | bit, parent?.bits ?? 0n);
+    const bits = added.reduce((sum, { bit }) => sum | bit, parent ? keptBits(parent, added) : 0n);
     const others = this.seen.get(key) ?? [];
     if (others.some((other) => this.covers(other.bits, other.trail, bits, trail))) return;
     const state = { locals, bits, parent, added, trail, isCovered: false };
@@ -190,10 +193,21 @@ const keyOf = (locals: readonly Local[]): string => locals.map(({ number }) => n
 
 const lengthOf = (trail: Trail | null): number => trail?.length ?? 0;
 
+const isReplacement = ({ output }: Item): boolean => output.type === 'replaced';
+
+/** The items of a state that remain after a step with these outputs. */
+function keptBits(state: State, added: readonly Item[]): bigint {
+  const replaced = added.find(isReplacement)?.output;
+  if (replaced?.type !== 'replaced') return state.bits;
+  const isLost = ({ output }: Item): boolean =>
+    output.type === 'envelope' && output.to === replaced.id;
+  return [...itemsOf(state)].filter(isLost).reduce((bits, { bit }) => bits & ~bit, state.bits);
+}
+
 function itemsOf(state: State): Set<Item> {
   const items = new Set<Item>();
   for (let each: State | null = state; each !== null; each = each.parent) {
-    for (const item of each.added) items.add(item);
+    for (const item of each.added) if ((item.bit & state.bits) !== 0n) items.add(item);
   }
   return items;
 }

@@ -102,7 +102,7 @@ export class Steps {
   }
 
   private shapeOf(member: Member, events: readonly Event[]): Shape {
-    const { id, freeEvents } = member;
+    const { name: id, freeEvents } = member;
     const key = keyOf(member);
     return cached(this.shapes, key, () => {
       return { id, key, events, freeEvents, effects: new Map(), locals: new Map() };

@@ -32,6 +32,9 @@ function brokenVote(before: View, input: AnyInput, after: View): string | null {
   if (earlier !== null) return 'changes its vote within a term';
   if (after.votedFor === after.id) return null;
   const call = input.type === 'received' ? input.message : null;
+  // A node that has caught up gives the vote of this term to its leader.
+  if (before.isNew && call?.type === 'appendEntriesCall' && call.from === after.votedFor)
+    return null;
   if (call?.type !== 'requestVoteCall' || call.term !== after.term) {
     return 'votes without a request of this term';
   }
@@ -48,6 +51,8 @@ function brokenLog(before: View, input: AnyInput, after: View): string | null {
   }
   const removed = firstRemovedIndex(before, after);
   if (removed === null && after.last.index === before.last.index) return null;
+  // A blank node drops the configuration that it has written itself.
+  if (before.term === 0 && after.last.index === 0) return null;
   const isOffered = (at: number): boolean =>
     positions.some(({ index, term }) => index === at && term === termAt(after, at));
   if (!isOffered(after.last.index)) return 'ends its log with an entry that no leader has sent';
