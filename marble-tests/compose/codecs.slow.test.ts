@@ -36,7 +36,7 @@ async function expectOneState<State, Command>(
   );
   const expectAll = () =>
     expect.poll(() => trio.states().map(shown)).toEqual([expected, expected, expected]);
-  await trio.start('a', 'b');
+  await trio.found('c');
   await trio.dispatch(commands.slice(0, -3));
   await trio.stop('a', 'b');
   await trio.start('a', 'b');

@@ -34,7 +34,7 @@ async function run<State>(
     ...(files && saveAndLoad<State, never>(snapshots as never)),
   });
   const trio = new Trio('loop', () => stores[store](), await networks[network](), options);
-  await trio.start('a', 'b');
+  await trio.found('c');
   await trio.dispatch(range(0, 12));
   await trio.stop('a', 'b');
   await trio.start('a', 'b');
@@ -150,7 +150,7 @@ it('files on a network that sends only their names end the late node with the re
       ...saveAndLoad<number, never>(snapshots as never),
     }),
   );
-  await trio.start('a', 'b');
+  await trio.found('c');
   await trio.dispatch(range(0, 12));
   await trio.stop('a', 'b');
   await trio.start('a', 'b', 'c');
@@ -169,7 +169,7 @@ it('a cluster changes from the codec to saveAndLoad on its folders', async () =>
     }),
   );
   for (const commands of [range(0, 7), range(7, 14)]) {
-    await trio.start('a', 'b');
+    await (hasFiles ? trio.start('a', 'b') : trio.found('c'));
     await trio.dispatch(commands);
     await trio.stop('a', 'b');
     hasFiles = true;

@@ -27,7 +27,7 @@ it.each([
     await networks[network](),
     program,
   );
-  await trio.start('a', 'b');
+  await trio.found('c');
   await trio.dispatch(range(0, 4).map((id) => ({ id, text: '.'.repeat(bytes) })));
   await trio.start('c');
   const state = { 0: bytes, 1: bytes, 2: bytes, 3: bytes };

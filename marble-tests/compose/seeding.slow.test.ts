@@ -91,7 +91,7 @@ describe.each<Wiring>([
     'goes on from an encoded state at %o, and sends it to an empty node',
     async (position) => {
       const old = await newTrio(wiring);
-      await old.trio.start('a', 'b');
+      await old.trio.found('c');
       await old.trio.dispatch([0, 1]);
       await old.expectAll([0, 1], 2);
       const bytes = stateCodec(values).encode(old.trio.states()[0] as never);
@@ -102,11 +102,11 @@ describe.each<Wiring>([
         // Also collections that no state machine has seen, as in an import.
         const data =
           position === origin ? (lotsOf([0, 1]) as never) : stateCodec(values).decode(bytes);
-        await seedStore(await open(), { position, data }, ['a', 'b', 'c']);
+        await seedStore(await open(), { position, data }, ['a', 'b']);
       }
       await trio.start('a', 'b');
       await trio.dispatch([2]);
-      await trio.start('c');
+      await trio.addLearner('c');
       await expectAll([0, 1, 2], 3);
       expect(trio.installed).toContain('c');
     },

@@ -6,7 +6,8 @@ import { customReplica } from '../../adapters/reducer/custom-replica.js';
 import type { StateMachineOptions } from '../../adapters/state-machine/state-machine.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import { RequestError } from '../../adapters/errors.js';
-import { loop, raft } from '../../lib/index.js';
+import type { ClusterConfig } from '../../lib/index.js';
+import { clusterOf, loop, raft } from '../../lib/index.js';
 import type { AnyStore, Connect, Open } from './parts.js';
 
 export type Id = 'a' | 'b' | 'c';
@@ -17,12 +18,13 @@ export type Program<State, Command = number> = (
 
 interface Running<State, Command> {
   readonly state: () => State;
+  /** Only in a `loop`. */
+  readonly changeConfig?: (config: ClusterConfig) => Promise<unknown>;
   readonly hasLeader: () => boolean;
   readonly dispatch: (command: Command) => Promise<unknown>;
   readonly stop: () => Promise<unknown>;
 }
 
-const initialVoters = ['a', 'b', 'c'];
 const times = { electionTimeoutMs: { minimum: 150, jitter: 150 }, heartbeatMs: 50 };
 
 export class Trio<State, Command = number> {
@@ -53,6 +55,15 @@ export class Trio<State, Command = number> {
     await this.start('a', 'b', 'c');
     await vi.waitUntil(() => this.running.get(late)?.hasLeader(), { timeout: 60_000 });
     await this.stop(late);
+  }
+
+  /** The running nodes are the voters. */
+  async addLearner(id: Id): Promise<void> {
+    const voters = [...this.running.values()];
+    const config = { ...clusterOf([...this.running.keys()]), nonVoters: [id] };
+    this.running.set(id, this.run(id, await this.places[id](), []));
+    const add = () => Promise.any(voters.flatMap((node) => node.changeConfig?.(config) ?? []));
+    await vi.waitFor(add, { timeout: 60_000 });
   }
 
   async stop(...ids: Id[]): Promise<void> {
@@ -94,7 +105,7 @@ export class Trio<State, Command = number> {
     if (this.errors.length > 0) throw this.errors[0];
   }
 
-  private run(id: Id, store: AnyStore): Running<State, Command> {
+  private run(id: Id, store: AnyStore, initialVoters = ['a', 'b', 'c']): Running<State, Command> {
     const error = (cause: unknown) => this.errors.push(cause);
     const network = pipe(
       this.connect(id, store),
@@ -131,13 +142,17 @@ export class Trio<State, Command = number> {
       network,
       stateMachine: machine.adapter,
     };
-    const subscription = loop(raft({ id, initialVoters, ...store.recovered }), adapters).subscribe({
+    const subscription = loop(
+      raft({ id, ...(initialVoters.length > 0 && { initialVoters }), ...store.recovered }),
+      adapters,
+    ).subscribe({
       error,
     });
     return {
       state: () => machine.state,
       hasLeader: () => machine.appliedIndex > 1,
       dispatch: machine.dispatch,
+      changeConfig: machine.changeConfig,
       stop: () => (subscription.unsubscribe(), store.close()),
     };
   }

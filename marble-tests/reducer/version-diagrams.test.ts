@@ -1,6 +1,16 @@
 /** The version with which a log begins, and its activation in virtual time. */
 import type { Observable } from 'rxjs';
-import { delay, distinctUntilChanged, map, mergeMap, noop, Subject, switchMap, timer } from 'rxjs';
+import {
+  delay,
+  distinctUntilChanged,
+  first,
+  map,
+  mergeMap,
+  noop,
+  Subject,
+  switchMap,
+  timer,
+} from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { subjectChannel } from '../../adapters/network/channel/channel-network.js';
 import { jobs, removeJob } from '../../adapters/recipes/jobs.js';
@@ -62,6 +72,13 @@ function transfer({ node }: Cluster, to: string, leader = 'a'): void {
   void node(leader).requests.answer({ type: 'transfer', to }, false);
 }
 
+/** The first election needs all voters. */
+function cutOffAtElection({ node, cut$ }: Cluster, id: string): void {
+  node('a')
+    .isLeader$.pipe(first(Boolean))
+    .subscribe(() => cut$.next([id]));
+}
+
 /** With this option, no question to another member gets an answer. */
 const connect = () => new Promise<never>(() => undefined);
 
@@ -99,7 +116,8 @@ describe('a new cluster', () => {
     'begins with the oldest version while a member does not answer',
     story(({ cold, expectObservable }) => {
       const { cluster } = clusterOf(v2);
-      cold('c 1999ms h', { c: ['c'], h: [] }).subscribe(cluster.cut$);
+      cutOffAtElection(cluster, 'c');
+      cold('2s h', { h: [] }).subscribe(cluster.cut$);
       const answer$ = answers(cold('x 999ms y 1999ms z'), () => cluster.node('a'));
       const values = { x: 'x1', y: 'x1y1', z: 'x1y1z2' };
       expectObservable(answer$).toBe('400ms x 599ms y 1999ms z', values);
@@ -109,12 +127,16 @@ describe('a new cluster', () => {
 
   it(
     'takes commands while a member does not answer, if the program lacks version 1',
-    story(({ cold, expectObservable }) => {
-      const { cluster } = clusterOf(withoutFirst);
-      cluster.cut$.next(['c']);
-      const answer$ = answers(cold('xy'), () => cluster.node('a'));
-      expectObservable(answer$).toBe('400ms (xy)', { x: 'x2', y: 'x2y2' });
-    }, 'begins with version 2 .* c does not answer'),
+    story(
+      ({ cold, expectObservable }) => {
+        const { cluster } = clusterOf(withoutFirst);
+        cutOffAtElection(cluster, 'c');
+        const answer$ = answers(cold('xy'), () => cluster.node('a'));
+        expectObservable(answer$).toBe('400ms (xy)', { x: 'x2', y: 'x2y2' });
+      },
+      'begins with version 2 .* c does not answer',
+      'c waits for a and b',
+    ),
   );
 
   it(
@@ -139,14 +161,18 @@ describe('a new cluster', () => {
 
   it(
     'holds the commands until the log has taken the activation',
-    story(({ cold, expectObservable }) => {
-      const { cluster } = clusterOf(withoutFirst);
-      cluster.cut$.next(['c']);
-      // The log takes nothing until this transfer has failed.
-      cold('500ms t').subscribe(() => transfer(cluster, 'c'));
-      const answer$ = answers(cold('501ms xy'), () => cluster.node('a'));
-      expectObservable(answer$).toBe('1501ms (xy)', { x: 'x2', y: 'x2y2' });
-    }, 'begins with version 2'),
+    story(
+      ({ cold, expectObservable }) => {
+        const { cluster } = clusterOf(withoutFirst);
+        cutOffAtElection(cluster, 'c');
+        // The log takes nothing until this transfer has failed.
+        cold('500ms t').subscribe(() => transfer(cluster, 'c'));
+        const answer$ = answers(cold('501ms xy'), () => cluster.node('a'));
+        expectObservable(answer$).toBe('1501ms (xy)', { x: 'x2', y: 'x2y2' });
+      },
+      'begins with version 2',
+      'c waits for a and b',
+    ),
   );
 
   it(

@@ -102,11 +102,19 @@ describe('the start', () => {
     expect(states).toEqual([42]);
   });
 
-  it.each([[[]], [['a', 'd']]])('of a non-member with voters %j says so', async (initialVoters) => {
+  it.each([
+    [[], ['until a leader adds it']],
+    [
+      ['a', 'd'],
+      ['changeVoters', 'd waits for a'],
+    ],
+  ])('of a non-member with voters %j says so', async (initialVoters, texts) => {
     const onWarning = vi.fn();
     const d = (await three()).start('d', { onWarning, initialVoters, network: () => EMPTY });
     expect(String(await outcomeOf(d.dispatch(1)))).toContain('NotLeader: d is not a member');
-    expect(onWarning).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('changeVoters'));
+    expect(onWarning.mock.calls).toEqual(
+      texts.map((text): unknown => [expect.stringContaining(text)]),
+    );
   });
 });
 

@@ -57,6 +57,7 @@ it('a node that applies an old log with another reducer ends soon after its star
 });
 
 it('a node with another state also ends if the deciding checksum comes six minutes late', async () => {
+  await cluster.leader();
   await outcomeOf(cluster.node('c').stop());
   await restart('b', addMore);
   await outcomeOf(cluster.node('a').dispatch(5));
