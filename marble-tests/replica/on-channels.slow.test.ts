@@ -7,7 +7,7 @@ import { channelNetwork, subjectChannel } from '../../adapters/network/channel/c
 import type { CustomReplicaOptions } from '../../adapters/reducer/custom-replica.js';
 import { customReplica } from '../../adapters/reducer/custom-replica.js';
 import { withPurpose } from '../../adapters/replica/requests/purpose.js';
-import { memoryStore } from '../../adapters/storage/memory-store.js';
+import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
 import { Random } from '../../adapters/testing/index.js';
 import { VirtualRelay } from '../network/virtual-relay.js';
 
@@ -29,7 +29,11 @@ function clusterOn(relay: VirtualRelay, options: Partial<Options> = {}) {
   const seeded = Random.of(1);
   const random = () => seeded.next();
   const warnings: string[] = [];
-  const start = (id: string, around = (network: Options['network']) => network) => {
+  const start = (
+    id: string,
+    around = (network: Options['network']) => network,
+    disk = new MemoryDisk<Uint8Array, Uint8Array>(),
+  ) => {
     const channels = subjectChannel(relay.subject(id), { scheduler, random });
     const node = customReplica({
       ...list,
@@ -37,7 +41,7 @@ function clusterOn(relay: VirtualRelay, options: Partial<Options> = {}) {
       scheduler,
       priority: id === 'a' ? 2 : 1,
       clock: clock({ scheduler, random }),
-      store: memoryStore(),
+      store: memoryStore(disk),
       network: around(channelNetwork({ cluster: 'ours', id, channels, scheduler, ...codecs })),
       onWarning: (text) => warnings.push(text),
       ...options,
@@ -146,7 +150,7 @@ describe('a follower', () => {
     const relay = new VirtualRelay();
     const { start, settle } = clusterOn(relay);
     const a = start('a', (network) => (action$) => network(action$));
-    const b = start('b');
+    const [b] = [start('b'), start('c')];
     await relay.pass(4000);
     await expect(settle(b.dispatch('x'))).rejects.toMatchObject({ leaderId: 'a' });
     expect(await settle(a.dispatch('y'))).toBe(1);
@@ -157,12 +161,14 @@ describe('on links of 2 Mbit/s with 50 ms of latency', () => {
   it('a late node gets a log of 2 MB once, without an election', async () => {
     const relay = new VirtualRelay(50, 250);
     const { start, settle } = clusterOn(relay);
-    const [a, b] = [start('a'), start('b')];
+    const disk = new MemoryDisk<Uint8Array, Uint8Array>();
+    const [a, b, early] = [start('a'), start('b'), start('c', undefined, disk)];
     await relay.pass(4000);
+    await settle(early.stop());
     for (const text of texts(20, 100_000)) await settle(a.dispatch(text));
     const { term } = await firstValueFrom(a.status$);
     relay.sent = 0;
-    const c = start('c');
+    const c = start('c', undefined, disk);
     await relay.pass(2000);
     expect([await settle(b.dispatch('x')), c.state]).toEqual([21, []]);
     await settle(firstValueFrom(c.state$.pipe(first((all) => all.length === 21))));

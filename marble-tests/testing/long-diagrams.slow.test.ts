@@ -119,7 +119,7 @@ describe('a true diagram without an end passes', () => {
     const { marbles } = configure({ assertDeepEqual: compareDiagrams, frameworkMatcher: true });
     const test = marbles((m) => {
       for (const { node, cut$ } of [new ReplicaCluster(echo), new ReplicaCluster(echo)]) {
-        cut$.next(['c']);
+        m.cold('500ms c', { c: ['c'] }).subscribe(cut$);
         m.expect(node('a').isLeader$).toBeObservable('f 399ms t', truth);
       }
     });
