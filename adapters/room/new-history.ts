@@ -27,9 +27,8 @@ export function beginNewHistory<State, Command, Result>(
       if (!member.view.status.canContinueAlone) throw new NotApplied(refusalOf(member));
       identity.history = historyAfter(identity.history ?? randomId());
       // The core first handles the frames that have arrived. One of them may outdate the first try.
-      const try$ = timer(0, tickMs, node.scheduler).pipe(
-        filter(() => !member.isOnlyVoter || node.tracker.current.role === 'follower'),
-      );
+      // The only voter would end at a further try, which looks like the leader of another cluster.
+      const try$ = timer(0, tickMs, node.scheduler).pipe(filter(() => !member.isOnlyVoter));
       return merge(
         onEach(try$, () => input$.next({ type: 'received', message: takeOver(node) })),
         view$,

@@ -14,12 +14,15 @@ export const rooms: readonly Mutant[] = [
     because: 'room',
   },
   {
-    name: 'a room is founded again on a store with data',
+    name: 'a page founds a rival of a room that is online',
     failure: 'D19',
-    file: 'adapters/room/member.ts',
-    before: 'create && identity.history === null',
-    after: 'create',
-    test: { file, title: 'create has no effect on a store with data' },
+    file: 'adapters/room/founding.ts',
+    before: ' && !presence.seesRoom',
+    after: '',
+    test: {
+      file: 'room/founding.test.ts',
+      title: 'a founder that has lost its store waits while a member of its room is online',
+    },
     because: 'room',
   },
   {
