@@ -9,6 +9,7 @@ import { holds } from './list/holds.js';
 import { ownData } from './list/own-data.js';
 import { pieces } from './list/pieces.js';
 import { rooms } from './list/rooms.js';
+import { stores } from './list/stores.js';
 import { triggers } from './list/triggers.js';
 import type { Mutant } from './mutant.js';
 
@@ -24,6 +25,7 @@ export const mutants: readonly Mutant[] = [
   ...triggers,
   ...holds,
   ...ownData,
+  ...stores,
 ];
 
 /** The change of a planted bug in `list/`, for another test that must find it. */

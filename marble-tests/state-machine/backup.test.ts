@@ -64,7 +64,7 @@ it.each<[string, (machine: Machine) => unknown]>([
   await copy.dispatch('rug');
   expect([...(await copy.read()).keys()]).toEqual(['vase', 'rug']);
   expect(copy.appliedPosition).toEqual({
-    term: position.term + 2 ** 20 + 1,
+    term: 2 ** 26 + 1,
     index: position.index + 2,
   });
 });
@@ -131,7 +131,7 @@ it('a node that is added later with an empty store gets the state', async () => 
   const [a, b] = [disk, new MemoryDisk()].map((each, at) => {
     const [id, machine] = [at === 0 ? 'a' : 'b', stateMachine(lots)];
     const { recovered, storage } = memoryStore(each);
-    const core = raft({ id, initialVoters: ['a', 'b', 'c'], ...recovered });
+    const core = raft({ id, ...recovered });
     const adapters = { clock: clock(fast), storage, network: network.node(id) };
     const running = loop(core, { ...adapters, stateMachine: machine.adapter }).subscribe();
     onTestFinished(() => running.unsubscribe());
