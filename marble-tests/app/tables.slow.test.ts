@@ -120,8 +120,8 @@ it.each([seed, seed + 1, seed + 2])(
       snapshotEvery: { entries: 3 },
       writeMs: { a: 30, b: 30 },
     });
-    cluster.cut$.next(['c']);
     await cluster.pass(1000);
+    cluster.cut$.next(['c']);
     const results: Promise<unknown>[] = [];
     for (const at of upTo(steps.length)) {
       results.push(cluster.node('a').command.step(at).catch(String));

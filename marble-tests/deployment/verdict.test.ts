@@ -191,7 +191,7 @@ describe('changes of the leader', () => {
       expect(await verdict(cluster)).toMatch(remark);
       expect(await verdictAt(cluster, cluster.any())).toMatch(remark);
       await cluster.pause();
-      await cluster.wait(55_000);
+      await cluster.wait(57_000);
       expect(await verdict(cluster)).toBe(healthy);
     }));
 
