@@ -1,11 +1,16 @@
 /** A `customReplica` whose store is empty or a copy rejoins, and its old store counts no more. */
 import type { Observable } from 'rxjs';
-import { concat, distinctUntilChanged, filter, ignoreElements, map } from 'rxjs';
+import { concat, distinctUntilChanged, filter, ignoreElements, map, mergeMap, NEVER } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { MemoryDisk } from '../../adapters/storage/memory-store.js';
+import { inlineSnapshots } from '../../adapters/codec/snapshot-store.js';
+import { packBatch } from '../../adapters/replica/requests/command-log.js';
+import { guardReplacedStores } from '../../adapters/replica/start/replaced-stores.js';
+import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
 import type { ReplicaClusterOptions } from '../../adapters/testing/index.js';
 import { ReplicaCluster as DiagramCluster } from '../../adapters/testing/index.js';
+import { emptyEntries } from '../../lib/entries.js';
 import type { Message } from '../../lib/message.js';
+import { origin } from '../../lib/position.js';
 import { marbles } from '../marbles.js';
 import { outcomeOf, pass } from '../stepped-time.js';
 import { ReplicaCluster } from './replica-cluster.js';
@@ -39,7 +44,7 @@ it(
 );
 
 describe('with fake timers', () => {
-  let stop: () => Promise<void>;
+  let stop = (): Promise<void> => Promise.resolve();
   beforeEach(() => void vi.useFakeTimers());
   afterEach(async () => {
     await stop();
@@ -159,6 +164,60 @@ describe('with fake timers', () => {
     expect([await read('b'), warnings]).toEqual([2, []]);
   });
 
+  it('a second process without data does not replace a voter that answers', async () => {
+    const emptied = { refused: true, priority: -1, lastPosition: { term: 0, index: 0 } };
+    let isDoubled = false;
+    const link: Options['link'] = (from) =>
+      mergeMap((packet) => {
+        const { input } = packet;
+        if (!isDoubled || from !== 'b' || input.type !== 'received') return [packet];
+        const message = { ...input.message, ...emptied };
+        return [{ ...packet, input: { ...input, message } }, packet];
+      });
+    const { read, warnings } = await running({ link });
+    isDoubled = true;
+    await pass(3000);
+    expect([await read('b'), warnings]).toEqual([2, []]);
+  });
+
+  it('a note that is never committed replaces no store', async () => {
+    const { cluster, node, swap, read, lose } = await running();
+    const hasEntries = (message: Message<Bytes>): boolean =>
+      message.type === 'appendEntriesCall' && message.entries.length > 0;
+    lose((from, _, message) => from === 'a' && hasEntries(message));
+    const old = await swap('b');
+    await pass(500);
+    cluster.cut$.next(['a']);
+    await swap('b', old);
+    await pass(3000);
+    lose(() => false);
+    cluster.cut$.next([]);
+    await pass(1000);
+    await swap('b', old, { priority: 'never' });
+    await pass(1000);
+    await outcomeOf(node('c').stop());
+    await pass(3000);
+    expect([await read('a'), await read('b')]).toEqual([2, 2]);
+  });
+
+  it('a deposed leader with such a note gets the later term, and ends no node', () => {
+    const batch = packBatch([{ note: 'disk b', value: '1' }]);
+    const entries = { ...emptyEntries(origin), length: 1, commands: [batch] };
+    const store = memoryStore<Bytes, Bytes>();
+    const recovered = { ...store.recovered, currentTerm: 1, entries };
+    const reply = { type: 'appendEntriesReply', from: 'b', round: 0, generation: 1 } as const;
+    const refusal = { ...reply, priority: 1, refused: true, lastPosition: origin };
+    const inputs = [1, 2].map((term) => ({ type: 'received', message: { ...refusal, term } }) as const);
+    const { network } = guardReplacedStores('a', {
+      store: { ...store, recovered, snapshots: inlineSnapshots },
+      network: () => concat(inputs),
+      duties: [],
+    });
+    const admitted: unknown[] = [];
+    network(NEVER).subscribe((input) => admitted.push(input));
+    expect(admitted).toEqual([inputs[1]]);
+  });
+
   it('a node without initialVoters says once that it waits, until it is added', async () => {
     const { cluster, node, warnings, read } = await running();
     cluster.start('d');
@@ -208,14 +267,16 @@ describe('with fake timers', () => {
     });
 
     it('it gives no vote to a candidate that has the pre-vote of another node', async () => {
-      const { cluster, swap, read, lose, laptop } = await onPhone();
+      const { cluster, node, swap, lose, laptop } = await onPhone();
+      const hasLed = vi.fn();
+      node('c').isLeader$.pipe(filter(Boolean)).subscribe(hasLed);
       lose((from, to, { type }) =>
         from === 'a' ? type !== 'preVoteReply' : to === 'a' && type !== 'preVoteCall',
       );
       await swap('b', laptop);
       await pass(10_000);
       expect(cluster.disks.get('b')?.recovered.votedFor).toBe('c');
-      expect(await read('c')).toMatchObject({ name: 'NotLeader' });
+      expect(hasLed).not.toHaveBeenCalled();
     });
 
     it('it confirms no read of a leader, which tells it to end', async () => {
