@@ -207,7 +207,9 @@ describe('with fake timers', () => {
     const recovered = { ...store.recovered, currentTerm: 1, entries };
     const reply = { type: 'appendEntriesReply', from: 'b', round: 0, generation: 1 } as const;
     const refusal = { ...reply, priority: 1, refused: true, lastPosition: origin };
-    const inputs = [1, 2].map((term) => ({ type: 'received', message: { ...refusal, term } }) as const);
+    const inputs = [1, 2].map(
+      (term) => ({ type: 'received', message: { ...refusal, term } }) as const,
+    );
     const { network } = guardReplacedStores('a', {
       store: { ...store, recovered, snapshots: inlineSnapshots },
       network: () => concat(inputs),
@@ -223,7 +225,7 @@ describe('with fake timers', () => {
     cluster.start('d');
     await pass(10_000);
     expect(warnings).toEqual([expect.stringContaining('d has no initialVoters')]);
-    await outcomeOf(node('a').changeVoters([...'abcd']));
+    await outcomeOf(node('a').changeVoters(['a', 'b', 'c', 'd']));
     expect(await read('d')).toBe(2);
   });
 

@@ -3,8 +3,20 @@
  * that node once its demotion is committed, and `promoteNonVoters` then returns its vote.
  */
 import type { Observable, ObservableInput } from 'rxjs';
-import { catchError, defer, EMPTY, exhaustMap, filter, forkJoin, ignoreElements } from 'rxjs';
-import { map, mergeWith, of, switchMap, tap } from 'rxjs';
+import {
+  catchError,
+  defer,
+  EMPTY,
+  exhaustMap,
+  filter,
+  forkJoin,
+  ignoreElements,
+  map,
+  mergeWith,
+  of,
+  switchMap,
+  tap,
+} from 'rxjs';
 import { toDemoted, uniqueNodes } from '../../../lib/cluster-config.js';
 import { neverPriority } from '../../../lib/config.js';
 import type { NodeId } from '../../../lib/position.js';
