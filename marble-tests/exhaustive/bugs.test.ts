@@ -13,12 +13,12 @@ const timeLimitMs = 120_000;
 const real = await buildWith();
 
 /**
- * The rules (8), (H), (Q) and (T) would report most of these bugs after a few events. Without them
- * the search must go on to the damage, such as two leaders.
+ * The rules (8), (E), (H), (Q) and (T) would report most of these bugs after a few events. Without
+ * them the search must go on to the damage, such as two leaders.
  */
 function firstViolation({ scenarioNamed, search }: Build, bug: Bug): { rule: string; run: Run } {
   const { prepare, alike, gate } = scenarioNamed(bug.scenario);
-  const ignored = bug.rule === '(8)' ? /^\([QT]\)/ : /^\([8HQT]\)/;
+  const ignored = bug.rule === '(8)' ? /^\([QT]\)/ : /^\([8EHQT]\)/;
   for (const bounds of gate) {
     const result = search(prepare(), { bounds, alike, ignored, timeLimitMs });
     if (result.outcome === 'violation') return result;

@@ -163,7 +163,10 @@ export const bugs: readonly Bug[] = [
     rule: '(3) Leader Completeness',
   },
   {
-    ...existing('a joining node votes'),
+    name: 'a joining node votes in a new term',
+    file: 'lib/election.ts',
+    before: 'if (state.votedFor !== joiningVote) state.votedFor = null;',
+    after: 'state.votedFor = null;',
     scenario: 'an emptied voter that rejoins',
     rule: '(3) Leader Completeness',
   },

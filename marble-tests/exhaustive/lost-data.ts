@@ -9,9 +9,15 @@ import { elected, fresh, led } from './scenarios.js';
 const config = { announceCommits: false };
 const learning: ClusterConfig = { ...clusterOf(['a', 'b', 'c']), nonVoters: ['d'] };
 
-/** Only a and c have a committed command. The copy of c lacks it. */
+/** Only a and c have a committed command. A pre-vote of c from before is on its way to b. */
 const withoutB = (setup: Partial<Setup> = {}): Cluster =>
-  led(setup).at('c', 'k').at('a', 'p').settle('ac').lose();
+  led(setup)
+    .at('c', 'km')
+    .at('b', 't')
+    .settle('c')
+    .at('a', 'p')
+    .settle('ac')
+    .lose({ except: 'preVoteReply' });
 
 /** The steps of an operator: a demotion, and then a promotion. */
 const repairOfC = (current: ClusterConfig): ClusterConfig =>
@@ -40,12 +46,13 @@ export const lostData = {
         .at('c', 'n')
         .at('a', 't'),
     reaches: [refusalOf('c')],
-    gate: [{ at: { b: 't', c: 'tx' }, rounds: 0 }],
+    gate: [{ at: { c: 'tx' }, rounds: 0 }],
     campaign: [{ at: { a: 'a' }, anywhere: 'ttx', rounds: 0 }],
   },
   'an emptied voter that is demoted and promoted': {
     prepare: () =>
       withoutB({ config: { ...config, rejoins: true }, change: repairOfC })
+        .lose()
         .at('c', 'e')
         .at('a', 'c')
         .settle('ab'),
@@ -115,7 +122,7 @@ export const lostData = {
     campaign: [{ at: { a: 'tx', b: 'ca' }, rounds: 0 }],
   },
   'an older copy': {
-    prepare: () => withoutB().at('c', 'o').at('a', 'x'),
+    prepare: () => withoutB().lose().at('c', 'o').at('a', 'x'),
     reaches: [elected('a', 2)],
     gate: [{ at: { a: 't', b: 't', c: 't' }, rounds: 0 }],
     campaign: [{ at: { a: 'ta', b: 't', c: 't' }, anywhere: 'x', rounds: 0 }],

@@ -17,7 +17,8 @@ const timeLimitMs = 120_000;
 /** All fields, also those that the canonical form leaves out. */
 const textOf = (member: Member): string =>
   JSON.stringify(member, (name, value: unknown) => {
-    if (name === 'outputs' || name === 'newest') return undefined;
+    // `stall` counts repeated calls without end.
+    if (name === 'outputs' || name === 'newest' || name === 'stall') return undefined;
     if (value instanceof Map || value instanceof Set) return [...value] as unknown[];
     return name === 'chunks' ? String(value).replace(/,+$/, '') : value;
   });

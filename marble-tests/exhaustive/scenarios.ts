@@ -39,6 +39,9 @@ function replacing(removed: readonly string[]): Cluster {
 /** Calls have one entry, so an old entry can reach a majority before the leader's no-op does. */
 const oneByOne = { ...config, limits: { entriesInFlight: 1 } };
 
+/** The start rules must hold alone. The rules of the core would hide their faults. */
+const startRules = { member: MemberWithStartRules, isPlain: true };
+
 export const elected = (id: string, term: number): object => ({ type: 'elected', id, term });
 
 export const scenarios = {
@@ -171,7 +174,7 @@ export const scenarios = {
     campaign: [{ anywhere: 'rx', rounds: 2 }],
   },
   'a disk emptied in the first election': {
-    prepare: () => fresh({ member: MemberWithStartRules }),
+    prepare: () => fresh(startRules),
     alike: 'abc',
     reaches: [{ input: { kind: 'barrierCall' } }],
     gate: [{ anywhere: 'tte', rounds: 0 }],
@@ -183,7 +186,7 @@ export const scenarios = {
   'a disk emptied after a commit': {
     prepare: () =>
       led({
-        member: MemberWithStartRules,
+        ...startRules,
         change: toJointConsensus(toDemoted(abc, 'c'), ['c'], []),
       })
         // Only a and c have the committed command.
