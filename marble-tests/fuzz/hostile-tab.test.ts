@@ -34,6 +34,7 @@ afterEach(async () => {
 class Member {
   refused = 0;
   error: unknown = null;
+  readonly run: Subscription;
   private readonly last = stateMachine({
     reducer: (_: number, command: number) => ({ state: command, result: command }),
     initialState: 0,
@@ -52,10 +53,10 @@ class Member {
       turnScheduler,
     );
     const adapters = { clock: clock(), storage, network, stateMachine: this.last.adapter };
-    const run: Subscription = loop(core, adapters).subscribe({
+    this.run = loop(core, adapters).subscribe({
       error: (error: unknown) => (this.error = error),
     });
-    cleanups.push(() => run.unsubscribe());
+    cleanups.push(() => this.run.unsubscribe());
   }
 
   /** False: it was not committed within ten seconds. */
@@ -90,6 +91,12 @@ async function commitDuringAttack(
 it(`a hostile tab, RXRAFT_SEED=${seed}: the other tabs still commit commands`, async () => {
   const name = `fuzzed ${seed}`;
   const members = ['a', 'b'].map((id) => new Member(id, broadcastChannel(name)));
+  // A new cluster needs all its voters. Then the hostile tab takes the place of c.
+  const c = new Member('c', broadcastChannel(name));
+  const hasBegun = async (): Promise<boolean> =>
+    (await Promise.all([...members, c].map((member) => member.commits(0)))).includes(true);
+  await until('the cluster begins', hasBegun, 30_000);
+  c.run.unsubscribe();
   const hostile = new BroadcastChannel(name);
   cleanups.push(() => hostile.close());
   await commitDuringAttack(members, (random) =>

@@ -136,6 +136,14 @@ describe('in a diagram', () => {
   }
 
   it(
+    'exactly one of two equal runs ends that ask at the same time',
+    marbles((m) => {
+      const ends = endsOf(m, 'x 1s o', '^5 2s 5', '^5 2s 5');
+      expect(ends.filter((end) => end !== null)).toHaveLength(1);
+    }),
+  );
+
+  it(
     'a run asks once in 500 ms while its frames return, and no invalid note ends it',
     marbles((m) => {
       const bus = new Bus();
