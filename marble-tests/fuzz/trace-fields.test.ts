@@ -27,6 +27,12 @@ function wasSent(line: Line, before: readonly Line[]): boolean {
   );
 }
 
+/** A call without entries is valid after any position of the leader's log. */
+function movesHeartbeat(line: Line, path: readonly string[]): boolean {
+  if (line.event !== 'send' || line.message.type !== 'appendEntriesCall') return false;
+  return line.message.entries.list.length === 0 && path.join(' ') === 'message entries after index';
+}
+
 /** Changes that are also valid, or that have no consequence. */
 const unchecked = [
   /^persist hardState$/,
@@ -56,7 +62,8 @@ describe('a change of one field', () => {
       const result = line as unknown as Line;
       if (key === 'from' && wasSent(result, lines.slice(0, at))) continue;
       if (broken(replaced(lines, at, result)) !== null) noticed += 1;
-      else unnoticed.push(`${lines[at]?.event ?? ''} ${path.join(' ')}`);
+      else if (!movesHeartbeat(result, path))
+        unnoticed.push(`${lines[at]?.event ?? ''} ${path.join(' ')}`);
     }
     expect(unnoticed.filter((each) => !unchecked.some((one) => one.test(each)))).toEqual([]);
     expect(noticed).toBeGreaterThan(185);
