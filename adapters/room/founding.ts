@@ -7,7 +7,7 @@
  *     foundRoom    ------f--      f: no member has answered
  */
 import type { Observable } from 'rxjs';
-import { filter, interval, of, skip, startWith, switchMap, take, takeWhile } from 'rxjs';
+import { filter, interval, map, of, skip, startWith, switchMap, take, takeWhile } from 'rxjs';
 import { isInDiagram } from '../clock/turn-scheduler.js';
 import { onEach } from '../replica/duties/duty.js';
 import type { OwnView } from '../replica/duties/own-view.js';
@@ -29,7 +29,8 @@ export function foundRoom(
     : [foundingTicks, of(0)];
   const alone$ = asked$.pipe(
     switchMap(() => presence.changed$.pipe(startWith(null))),
-    takeWhile(() => identity.history === null),
+    map(() => identity.history),
+    takeWhile((history) => history === null),
     filter(() => presence.isConnectedFor(ticks) && !presence.seesRoom),
   );
   return onEach(alone$, () => {
