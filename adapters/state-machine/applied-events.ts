@@ -4,7 +4,7 @@ import { Observable } from 'rxjs';
 import type { LogPosition } from '../../lib/position.js';
 import type { CommandPosition } from './options.js';
 import { commandsPerEntry } from './options.js';
-import { shownPosition } from './shown-position.js';
+import { shownPosition } from '../codec/shown-position.js';
 
 /**
  * A value of `applied$`. Tell the three kinds apart with `'isSnapshot' in event` and

@@ -3,7 +3,7 @@ import { AppliedEvents } from './applied-events.js';
 import { stateMachineOf } from './assemble.js';
 import type { StateMachineSettings } from './options.js';
 import { requireOutcome } from './options.js';
-import { shownPosition } from './shown-position.js';
+import { shownPosition } from '../codec/shown-position.js';
 import type { StateMachine } from './state-machine.js';
 
 /** A restart applies thousands of entries at once, and a result may be as large as the state. */

@@ -12,17 +12,16 @@ import { isSafePosition, origin } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
 import { fingerprintOf } from '../codec/fingerprint.js';
 import { immutableIn } from '../codec/immutable.js';
+import { lastSeededTerm, shownPosition } from '../codec/shown-position.js';
 import { isSnapshotFile, writeSnapshot } from '../codec/snapshot-store.js';
 import { offerSealOf, seal } from '../codec/state-codec.js';
 import { errorMessage } from '../errors.js';
-import { commandsPerEntry } from '../state-machine/options.js';
-import { lastSeededTerm, shownPosition } from '../state-machine/shown-position.js';
 import type { DiskStore } from './disk/disk-store.js';
 import type { Store } from './store.js';
 import { StoreError } from './store.js';
 
-/** Leaves room for ten billion entries whose cursors are safe integers. */
-const maxIndex = Number.MAX_SAFE_INTEGER / commandsPerEntry - 1e10;
+/** Cursors are 4096 times an index, and must stay safe integers. */
+const maxIndex = 2e12;
 
 const location = 'seedStore';
 

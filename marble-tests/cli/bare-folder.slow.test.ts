@@ -116,7 +116,7 @@ describe.each<[string, Content]>([
     expect(filesOf(folder)).toEqual(before);
   });
 
-  it('is set aside by resync with the steps for loop, and the node can return to the old files', async () => {
+  it('is set aside by resync with the steps for loop, and keeps the old files', async () => {
     const folder = await folderWith(content);
     const { stdout } = await rxraft('resync', '--data', folder);
     expect(stdout).toContain('changeConfig(toDemoted(config, id))');
@@ -129,7 +129,7 @@ describe.each<[string, Content]>([
   });
 });
 
-it('for a folder without commands, recover refuses, and resync has the steps of each kind', async () => {
+it('without commands, recover refuses a folder, and resync has the steps of each kind', async () => {
   await expect(recover(await folderWith({}))).rejects.toThrow('call seedStore');
   const { stdout } = await rxraft('resync', '--data', await folderWith({}));
   expect(stdout).toMatch(/rejoins by itself.*toDemoted.*Start the node again/s);

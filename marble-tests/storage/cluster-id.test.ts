@@ -89,7 +89,7 @@ describe('a folder', () => {
     expect(await recoveredBy(open)).not.toHaveProperty('clusterId');
   });
 
-  it('keeps neither its id nor its identity after a resync, and the old files keep the id', async () => {
+  it('loses its id and its identity at a resync, and the old files keep the id', async () => {
     const [folder, open] = await newFolder();
     await recoveredBy(open);
     const { copy } = await setDataAside(folder);

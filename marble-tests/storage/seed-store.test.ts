@@ -3,7 +3,7 @@ import { lastValueFrom, map, NEVER, of, pipe } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { valueCodec } from '../../adapters/codec/values.js';
 import { startPosition } from '../../adapters/server/start-position.js';
-import { shownPosition } from '../../adapters/state-machine/shown-position.js';
+import { shownPosition } from '../../adapters/codec/shown-position.js';
 import { diskStore } from '../../adapters/storage/disk/disk-store.js';
 import type { Store } from '../../adapters/storage/index.js';
 import { groupCommit, saveAndLoad, seedStore } from '../../adapters/storage/index.js';
@@ -318,7 +318,7 @@ describe('the id of the new cluster', () => {
   });
 });
 
-it('cursors grow and stay safe integers over 400 seeds, and a seed without room is refused', async () => {
+it('cursors grow safely over 400 seeds, and a seed without room is refused', async () => {
   let last = { term: 3, index: 1e12 };
   let seeds = 0;
   const seed = async (): Promise<void> => {

@@ -55,7 +55,7 @@ const removed: readonly [
   ],
   [
     'a seeded cluster skips no index',
-    'adapters/state-machine/shown-position.ts',
+    'adapters/codec/shown-position.ts',
     ' + seeds * skippedIndexes',
     '',
     seeds,

@@ -71,7 +71,7 @@ export class LoopNodes {
         stateMachine: machine.adapter,
       }).subscribe({
         next: (action) => 'waiting' in action && action.waiting && this.waiting.add(id),
-        error: (error: Error) => this.errors.set(id, error),
+        error: (error: unknown) => this.errors.set(id, error as Error),
       });
       this.running.set(id, { machine, stop: () => (subscription.unsubscribe(), store.close()) });
     }

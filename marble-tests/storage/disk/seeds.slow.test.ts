@@ -109,7 +109,7 @@ it.each(['a backup', 'a survivor'])('cursors on loop grow over seeds from %s', a
   expect(cursors.map((cursor) => Math.floor(cursor / 4096e9))).toEqual([0, 0, 1, 1, 2, 2]);
 });
 
-it("a customReplica keeps the positions of a survivor's commands, and skips after them", async () => {
+it("a customReplica keeps the positions of a survivor's commands, and then skips", async () => {
   const start = (disk: MemoryDisk<Uint8Array, Uint8Array>) =>
     customReplica({
       id: 'a',
