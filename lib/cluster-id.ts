@@ -144,8 +144,8 @@ function endIfOutvoted<C, S>(state: State<C, S>, notice: ExclusionNotice): void 
   const isOutnumbered = notice.lastPosition.term > 0 || strangers.length > config.voters.length / 2;
   const mayGoOn = hasQuorum(config, (id) => !strangers.includes(id));
   if (mayGoOn && (hasBegun(state) || !isOutnumbered)) return;
-  const other = `${notice.from} belongs to another one, with the voters ${notice.voters.join(', ')}`;
-  throw otherCluster(state, other);
+  const voters = notice.voters.join(', ');
+  throw otherCluster(state, `${notice.from} belongs to another one, with the voters ${voters}`);
 }
 
 export function otherCluster<C, S>(state: State<C, S>, other: string): ConfigError {

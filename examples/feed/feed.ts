@@ -16,7 +16,7 @@ export interface Heartbeat {
 
 export type Frame = (Change & { readonly cluster: string }) | Heartbeat;
 
-/** The last change that a client has. A restored cluster uses the same cursors again. */
+/** The last change that a client has. A restored cluster may lack that change. */
 export interface Bookmark {
   readonly cluster: string;
   readonly cursor: number;

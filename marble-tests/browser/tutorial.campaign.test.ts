@@ -59,6 +59,10 @@ async function follow(steps: string): Promise<{ output: string; servers: Server[
   const result = { output: '', servers: [] as Server[] };
   const serverLines = /^.* (server\.ts|--watch).*$/gm;
   for (const [, language, code = ''] of steps.matchAll(/```(\w+)\n([^]*?)```/g)) {
+    if (code.startsWith('const nodes')) {
+      edit('server.ts', /^const nodes.*\n/m, code);
+      continue;
+    }
     if (language !== 'sh') {
       writeFileSync(join(cwd, code.slice('// '.length, code.indexOf('\n'))), code);
       continue;
@@ -82,7 +86,7 @@ async function write(page: Page, note: string): Promise<void> {
 }
 
 /** Saves as many editors do: a new file replaces the old one. */
-function edit(name: string, before: string, after: string): void {
+function edit(name: string, before: string | RegExp, after: string): void {
   const file = join(cwd, name);
   writeFileSync(`${file}.new`, readFileSync(file, 'utf8').replace(before, after));
   renameSync(`${file}.new`, file);

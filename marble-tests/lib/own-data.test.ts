@@ -368,7 +368,8 @@ describe('a node of another cluster', () => {
     const cluster = stored();
     cluster.start('c', { initialVoters });
     const all = () => abc.forEach((id) => cluster.campaign(id));
-    const sides = `c belongs to a cluster with the voters ${[...initialVoters].sort().join(', ')}, but`;
+    const own = [...initialVoters].sort().join(', ');
+    const sides = `c belongs to a cluster with the voters ${own}, but`;
     expect(all).toThrow(new RegExp(`${sides} . belongs to another one, with the voters a, b, c`));
     cluster.intercept();
     cluster.start('c', { ...cluster.disk('c').recover(), initialVoters: abc });
@@ -397,7 +398,7 @@ describe('a node of another cluster', () => {
     expect(() => cluster.settle()).toThrow(/the voters d, but a leads another cluster/);
   });
 
-  it('gives no vote as a sole voter, so a founder on a new disk never follows its old cluster', () => {
+  it('gives no vote as a sole voter, so a founder on a new disk elects no old member', () => {
     const cluster = running(1);
     cluster.start('b');
     change(cluster, 'a', { ...clusterOf(['a']), nonVoters: ['b'] });

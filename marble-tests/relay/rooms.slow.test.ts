@@ -71,7 +71,8 @@ describe('docs/guides/rooms.md', () => {
   afterAll(() => page.remove());
 
   it('serves pages and the relay with TLS', async () => {
-    type Module = { serve: (cert: string, key: string, port: number) => Subscription };
+    type Serve = (cert: string, key: string, port: number, admit: () => string) => Subscription;
+    type Module = { serve: Serve };
     // Only this machine may reach the server of a test.
     const onLoopback = deploying.replace('listen(port)', "listen(port, '127.0.0.1')");
     const { serve } = await page.start<Module>(onLoopback, 'deploying');
@@ -80,7 +81,12 @@ describe('docs/guides/rooms.md', () => {
     const more = ['-addext', 'subjectAltName=IP:127.0.0.1', '-keyout', file];
     const ca = String(execFileSync('openssl', [...request.split(' '), ...more], { stdio: 'pipe' }));
     const [address = ''] = await freeAddresses(1);
-    const running = serve(ca, readFileSync(file, 'utf8'), Number(address.split(':')[1]));
+    const running = serve(
+      ca,
+      readFileSync(file, 'utf8'),
+      Number(address.split(':')[1]),
+      () => 'game-7',
+    );
     onTestFinished(() => running.unsubscribe());
     const [url, options] = [`wss://${address}/relay/game-7`, { ca, origin: `https://${address}` }];
     const [a, b] = [await join(url, options), await join(url, options)];
