@@ -192,7 +192,7 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
     'lib/membership',
     'lib/config',
     'network/websocket-handshake',
-    'network/channel-network',
+    ['lib/own-data', 'a node of another cluster'],
     'cli/node-options',
   ],
   D20: ['An isolated old leader changes the members', 'lib/membership'],
@@ -300,7 +300,7 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   ],
   G11: [
     'A node that was restored from a backup has lost what it acknowledged',
-    'lib/own-data',
+    ['lib/own-data', 'a copied storage'],
     'lib/lost-disk',
     'deployment/disk-check',
     ['lib/calls', 'B11: a follower that has restarted with a shorter log is asked from there on'],

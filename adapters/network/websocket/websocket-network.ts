@@ -31,6 +31,7 @@ import { SnapshotReceiver, transferSnapshot } from './snapshot.js';
 import { socketCodec } from './socket-codec.js';
 import { startRun } from './twins.js';
 
+export { ConfigError } from '../../../lib/config.js';
 export { EntryTooLarge } from '../../codec/messages.js';
 export type { HandshakeFault, NetworkEvent, UnsentReason } from '../network.js';
 export type { OpenedSocket, PeerSocket, WebsocketNetworkOptions } from './options.js';
