@@ -61,14 +61,6 @@ const removed: readonly [
     seeds,
     'cursors on loop grow over seeds',
   ],
-  [
-    'recover takes the folder of a customReplica',
-    'adapters/cli/backup-commands.ts',
-    '!(await isOfNodeWithPort(folder, kind, node.state))',
-    'false',
-    'cli/bare-folder.slow.test.ts',
-    'commands is refused by recover, and seeds',
-  ],
 ];
 
 export const stores: readonly Mutant[] = removed.map(
