@@ -89,6 +89,12 @@ export function isJoining<C, S>({ votedFor, own: { copy } }: State<C, S>): boole
   return votedFor === joiningVote || (copy !== null && copy.missing.length > 0);
 }
 
+/** It asks for pre-votes without leading, because other copies may know it as a voter. */
+export function isCopiedLearner<C, S>(state: State<C, S>): boolean {
+  const { own, votedFor, removedAt } = state;
+  return own.copy !== null && !state.isVoter && votedFor !== joiningVote && removedAt === null;
+}
+
 /** True if the log ends before `lostPosition`, or before the best log that a copy has seen. */
 export function isMissingEntries<C, S>(state: State<C, S>): boolean {
   return !mayVoteForLog(state, state.log.lastPosition);

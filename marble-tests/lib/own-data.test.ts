@@ -315,6 +315,19 @@ describe('a copied storage', () => {
     expect(leaders(cluster)).toHaveLength(1);
   });
 
+  it('starts if all were moved, although one voter has missed its promotion', () => {
+    const cluster = running();
+    cluster.start('d');
+    change(cluster, 'a', { ...cluster.node('a').config, nonVoters: ['d'] });
+    beat(cluster, 'a');
+    expect(change(cluster, 'a', toJointConsensus(cluster.node('a').config, ['d'], []))).toBe(null);
+    cluster.settle(...abc);
+    const all = [...abc, 'd'];
+    for (const id of all) cluster.start(id, copyOf(cluster, id));
+    for (const id of [...all, 'a']) cluster.campaign(id);
+    expect(leaders(cluster)).toHaveLength(1);
+  });
+
   it('of a learner that has no entry yet takes the log', () => {
     const cluster = running();
     cluster.start('d', { currentTerm: 1, votedFor: '(new)', isCopy: true });

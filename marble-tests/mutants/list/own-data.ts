@@ -100,6 +100,13 @@ const removed: readonly [
     'counts no pre-vote for another process with its id',
   ],
   [
+    'a copied learner asks for no pre-vote',
+    'lib/election.ts',
+    ' || isCopiedLearner(state)',
+    '',
+    'although one voter has missed its promotion',
+  ],
+  [
     'an emptied voter is not told',
     'lib/own-data.ts',
     'if (votes && !own.rejoins)',
