@@ -336,7 +336,8 @@ function diskOf(content: Recovered<string, string>): Disk<string, string> {
 }
 
 /** Leaves one voter, although the others are a quorum: the first of three, or else a new node. */
-function unsafeChangeOf({ voters }: ClusterConfig): ClusterConfig {
+function unsafeChangeOf({ voters, nonVoters }: ClusterConfig): ClusterConfig {
   const kept = voters.length >= 3 ? voters.slice(0, 1) : ['z'];
-  return { voters: kept, newVoters: [], nonVoters: voters.filter((id) => !kept.includes(id)) };
+  const others = [...voters, ...nonVoters].filter((id) => !kept.includes(id));
+  return { voters: kept, newVoters: [], nonVoters: others };
 }

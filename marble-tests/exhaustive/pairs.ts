@@ -36,7 +36,8 @@ function compose(pair: readonly FeatureName[], voters: string): [string, Scenari
     const cluster = led({ voters: members.voters, config, successor, change }, ids);
     // A new voter must have been a learner.
     const added = change?.newVoters.filter((id) => !isMember(members, id)) ?? [];
-    if (added.length > 0) cluster.configure('a', { ...members, nonVoters: added }).settle(ids);
+    const learning = { ...members, nonVoters: added };
+    if (added.length > 0) cluster.configure('a', learning).at('a', 't').settle(ids);
     for (const part of parts) part.prepare?.(cluster, cast);
     // A heartbeat is on its way when the search begins.
     return cluster.at('a', 't');
