@@ -248,6 +248,7 @@ async function openStore<C, S>(
       await snapshots.close();
       await log.close();
       await acknowledged.close();
+      await ownMarks.close();
       await release();
     },
   });

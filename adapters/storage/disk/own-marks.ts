@@ -42,6 +42,12 @@ export class OwnMarks {
     this.isCopy = false;
   }
 
+  /** A backup of this run then has an older identity, also if it is restored in place. */
+  async close(): Promise<void> {
+    // If the disk fails, the present identity stays valid.
+    if (this.hasIdentity && !this.isCopy) await this.saveIdentity('store').catch(() => undefined);
+  }
+
   markAsCopy(): Promise<void> {
     this.isCopy = true;
     return markAsCopy(this.folder);

@@ -1,5 +1,5 @@
 /** Nodes of `loop` on copied folders. */
-import { cpSync, readdirSync, rmSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { seedStore } from '../../../adapters/storage/seed-store.js';
@@ -104,6 +104,20 @@ it('old files that are written over a folder make it a copy', async () => {
   await nodes.reach(42);
   await nodes.stop('a');
   cpSync(nodes.folder('backup'), nodes.folder('a'), { recursive: true });
+  expect(await isCopy(nodes, 'a')).toBe(true);
+});
+
+it('so do the files of a running node, once that run has stopped', async () => {
+  const nodes = await cluster(['a']);
+  await nodes.start('a');
+  await nodes.reach(3);
+  const filter = (path: string) => !path.includes('lock-');
+  cpSync(nodes.folder('a'), nodes.folder('backup'), { recursive: true, filter });
+  await nodes.reach(42);
+  await nodes.stop('a');
+  for (const name of readdirSync(nodes.folder('backup'))) {
+    writeFileSync(join(nodes.folder('a'), name), readFileSync(join(nodes.folder('backup'), name)));
+  }
   expect(await isCopy(nodes, 'a')).toBe(true);
 });
 
