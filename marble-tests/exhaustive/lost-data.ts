@@ -38,7 +38,7 @@ export const lostData = {
       { at: { a: 'ta', b: 't' }, anywhere: 'e', rounds: 0 },
       { at: { a: 'ta', b: 't', c: 'nx' }, rounds: 0 },
     ],
-    campaign: [{ at: { a: 'ta' }, anywhere: 'ttex', rounds: 0 }],
+    campaign: [{ at: { a: 'ta', c: 'e' }, anywhere: 'tx', rounds: 0 }],
   },
   'an emptied voter that rejoins': {
     prepare: () =>
@@ -60,7 +60,7 @@ export const lostData = {
       message({ from: 'a', entries: { configs: [{ config: { nonVoters: { length: 0 } } }] } }),
     ],
     gate: [{ at: { a: 'caaa' }, anywhere: 't', rounds: 0 }],
-    campaign: [{ at: { a: 'caaaa' }, anywhere: 'tx', rounds: 0 }],
+    campaign: [{ at: { a: 'caaa', c: 'tx' }, rounds: 0 }],
   },
   'a deposed leader and a voter without its data': {
     // b is elected by c, and commits its no-op. a still acts as a leader.
@@ -133,7 +133,7 @@ export const lostData = {
       led().at('c', 'km').at('b', 't').settle('bc', 2).at('ab', 'x').lose().at('c', 'o'),
     reaches: [{ type: 'elected', term: 3 }],
     gate: [{ at: { a: 't', b: 't' }, rounds: 0 }],
-    campaign: [{ at: { a: 't', b: 't', c: 't' }, anywhere: 'x', rounds: 0 }],
+    campaign: [{ at: { a: 't', b: 't', c: 'x' }, rounds: 0 }],
   },
   'a cluster that was moved': {
     prepare: () => led().at('a', 'p').settle('ac').lose().at('abc', 'o'),

@@ -75,7 +75,11 @@ export class Member {
     try {
       this.handle(event);
     } catch (error) {
-      if (this.isReplaced && error instanceof ConfigError) {
+      // A doubled founder is the one without data if only the other process has voted.
+      const lacksData =
+        this.isReplaced ||
+        (this.id === this.setup.doubled && this.node.log.lastPosition.term === 0);
+      if (lacksData && error instanceof ConfigError) {
         this.end();
         this.outputs = [{ type: 'excluded', id: this.name }];
       } else this.fail(`(E) ${this.id} throws: ${(error as Error).message}`);

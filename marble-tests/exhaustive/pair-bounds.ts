@@ -36,7 +36,7 @@ export const furtherMarks: Readonly<Record<string, { gate: string; campaign?: st
   'a snapshot, a second election, 4 voters': { gate: 'ax ab' },
   'a snapshot, reads, 3 voters': { gate: 'ax abp aaj', campaign: 'abt' },
   'a snapshot, reads, 4 voters': { gate: 'x ab' },
-  'a change of members, a transfer, 2 voters': { gate: 'x abp aaj' },
+  'a change of members, a transfer, 2 voters': { gate: 'ax abp aaj' },
   'a change of members, a transfer, 3 voters': { gate: 'abbb', campaign: 'bbx' },
   'a change of members, a transfer, 4 voters': { gate: 'ab' },
   'a change of members, a second election, 3 voters': { gate: 'x ab j', campaign: 'bx' },
