@@ -154,6 +154,6 @@ export const lostData = {
     prepare: () => fresh({ doubled: 'c' }).double('c'),
     reaches: [{ type: 'elected' }, { type: 'replaced' }],
     gate: [{ at: { a: 't', b: 't', C: 'e' }, rounds: 0 }],
-    campaign: [{ at: { a: 'ta', b: 't', c: 't', C: 'e' }, rounds: 0 }],
+    campaign: [{ at: { a: 'ta', b: 't', C: 'e' }, rounds: 0 }],
   },
 } satisfies Record<string, Scenario>;
