@@ -93,6 +93,7 @@ export class CommandTooLarge extends RequestError {
 
 const refusalHints: Partial<Record<Refusal, string>> = {
   notLearner: '. Add each new voter to nonVoters first, and check the spelling of its id',
+  notCaughtUp: '. Try again when each new voter runs, and has the log',
   staleConfig:
     '. Build the change on the latest configuration, and remove a learner in a change of its own',
 };

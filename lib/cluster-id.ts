@@ -9,7 +9,7 @@
 import { isVoter } from './cluster-config.js';
 import { ConfigError, neverPriority } from './config.js';
 import { isLeaderAlive } from './election.js';
-import { hasBegun, isBlank, isJoining, isMissingEntries } from './own-data.js';
+import { hasBegun, isBlank, joiningVote } from './own-data.js';
 import type { ExclusionNotice, Message } from './message.js';
 import type { NodeId } from './position.js';
 import { hasQuorum } from './quorum.js';
@@ -44,6 +44,12 @@ function digestOf(text: string): number {
   return hash >>> 6;
 }
 
+/** True if the cluster was seeded, and no leader of it has reached this node's log. */
+export function hasOnlySeed<C, S>({ own, currentTerm, votedFor, log }: State<C, S>): boolean {
+  const isSeeded = (own.clusterId ?? 0) >= digests && votedFor !== joiningVote;
+  return isSeeded && currentTerm - log.lastTerm >= seededTerms;
+}
+
 export function setClusterId<C, S>(state: State<C, S>, clusterId: number | undefined): void {
   if (state.own.clusterId !== clusterId && !isBlank(state)) state.hardStateDue = true;
   state.own.clusterId = clusterId;
@@ -57,7 +63,7 @@ export function isOfOtherCluster<C, S>(state: State<C, S>, message: Message<C>):
     throw otherCluster(state, `${from} leads another cluster`);
   }
   if (!differs(state, message)) {
-    if (own.strangers.length > 0) own.strangers = own.strangers.filter((id) => id !== from);
+    if (own.strangers.length > 0) own.strangers = own.strangers.filter(({ id }) => id !== from);
     // A founder that sends no id may be unable to decode one.
     const hasOlderPeer =
       clusterId === undefined && !hasBegun(state) && state.peer(from) !== undefined;
@@ -90,15 +96,22 @@ function differs<C, S>(state: State<C, S>, message: Message<C>): boolean {
   if (clusterId === undefined) {
     return other >= digests && hasBegun(state) && state.currentTerm < firstSeededTerm;
   }
-  // An empty voter of a seeded cluster has lost its data, or was left out.
-  return isBlank(state) ? other % digests !== clusterId : other !== clusterId;
+  // An empty member may have a later list than the founders, and has no seed.
+  return !(isBlank(state) && isToMember(state.id, message));
+}
+
+/** True if the sender's cluster has begun, and has this member. */
+function isToMember<C>(id: NodeId, message: Message<C>): boolean {
+  if (message.type !== 'exclusionNotice') return message.type === 'appendEntriesCall';
+  return message.voters.includes(id) && message.lastPosition.term > 0;
 }
 
 /** True if this node commits alone, so that the cluster needs no other leader. */
 export function isSoleVoter<C, S>(state: State<C, S>): boolean {
   const { voters, newVoters } = state.log.latestConfig;
   if (voters.length > 1 || newVoters.length > 0 || voters[0] !== state.id) return false;
-  return state.priority !== neverPriority && !isJoining(state) && !isMissingEntries(state);
+  const hasAll = state.votedFor !== joiningVote && state.isUpToDate(state.log.lastPosition);
+  return hasAll && state.priority !== neverPriority;
 }
 
 /**
@@ -124,14 +137,12 @@ export function sendExclusion<C, S>(
   state.repliesDue = true;
 }
 
-/** A node without data is no reason for one with data to end. */
 function noteStranger<C, S>(
-  state: State<C, S>,
-  { from, lastPosition }: Pick<ExclusionNotice, 'from' | 'lastPosition'>,
+  { own: { strangers } }: State<C, S>,
+  { from: id, lastPosition }: Pick<ExclusionNotice, 'from' | 'lastPosition'>,
 ): void {
-  const { strangers } = state.own;
-  const counts = lastPosition.term > 0 || !hasBegun(state);
-  if (counts && strangers.length < maxStrangers && !strangers.includes(from)) strangers.push(from);
+  if (strangers.length >= maxStrangers || strangers.some((each) => each.id === id)) return;
+  strangers.push({ id, hasData: lastPosition.term > 0 });
 }
 
 /**
@@ -139,19 +150,28 @@ function noteStranger<C, S>(
  * also ends if one of them has data, or if a majority of the nodes disagrees with it.
  */
 function endIfOutvoted<C, S>(state: State<C, S>, notice: ExclusionNotice): void {
-  const { strangers } = state.own;
+  // A node without data is no reason for one with data to end.
+  const counted = state.own.strangers.filter(({ hasData }) => hasData || !hasBegun(state));
+  const strangers = counted.map(({ id }) => id);
   const config = state.log.latestConfig;
   const isOutnumbered = notice.lastPosition.term > 0 || strangers.length > config.voters.length / 2;
   const mayGoOn = hasQuorum(config, (id) => !strangers.includes(id));
   if (mayGoOn && (hasBegun(state) || !isOutnumbered)) return;
-  const voters = notice.voters.join(', ');
+  const voters = listOf(notice.voters);
   throw otherCluster(state, `${notice.from} belongs to another one, with the voters ${voters}`);
 }
 
-export function otherCluster<C, S>(state: State<C, S>, other: string): ConfigError {
+export function otherCluster<C, S>({ id, log, own }: State<C, S>, other: string): ConfigError {
+  const steps = own.rejoins
+    ? 'with initialVoters: [], and call changeVoters'
+    : 'without initialVoters, and make it a learner';
   const text =
-    `${state.id} belongs to a cluster with the voters ${state.log.latestConfig.voters.join(', ')}` +
-    `, but ${other}. Give all founders the same initialVoters, or the same seed. To add a node, ` +
-    'start it on an empty storage without initialVoters, and make it a learner';
+    `${id} belongs to a cluster with the voters ${listOf(log.latestConfig.voters)}, but ${other}. ` +
+    'The two began apart, with other initialVoters, or from other seeds. Correct the side that ' +
+    `is wrong, and delete its storage. To add a node, start it on an empty storage ${steps}`;
   return new ConfigError('initialVoters', text);
+}
+
+function listOf(voters: readonly NodeId[]): string {
+  return [...voters].sort().join(', ');
 }

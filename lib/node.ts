@@ -350,7 +350,7 @@ export class Node<C = unknown, S = unknown> {
     const { from } = message;
     if (from === state.id) state.drop(from, 'fromSelf');
     else if (!isSafe) state.drop(from, 'invalid');
-    else if (state.own.isStored && !admits(state, message)) return false;
+    else if (!admits(state, message)) return false;
     else if (term <= state.termLimit) return true;
     else if (isReply && state.peer(from) === undefined) state.drop(from, 'notMember');
     else raiseTermToLimit(state, from);

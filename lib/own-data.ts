@@ -10,13 +10,17 @@
  * 3. **A leader sends no entries to a joining voter**, and does not count its answers. The other
  *    voters must first commit its demotion, which a deposed leader can't achieve. For a joining
  *    learner, a quorum must confirm the leader, because a later one may have promoted that node.
- * 4. **A copied storage joins too**, because it may be older than the original. If no leader calls,
- *    it waits for the pre-vote request of each other voter. It then votes only in later terms, and
- *    only for a log that is as up-to-date as all of theirs.
+ * 4. **A copied storage joins too**, because it may be older than the original. Its votes are
+ *    marked, and count only if all voters agree. Each voter with newer data has then checked the
+ *    candidate. A copy follows the leader that it has voted for as a voter.
+ * 5. **A seed is a copy** until its log has an entry of the new cluster. A voter that was seeded
+ *    again looks the same. A voter that shows another seed, or none, has no newer data, so the
+ *    others begin without it.
  */
 import type { Waiting } from './action.js';
 import { isVoter, uniqueNodes } from './cluster-config.js';
 import {
+  hasOnlySeed,
   isOfOtherCluster,
   isSoleVoter,
   otherCluster,
@@ -24,10 +28,14 @@ import {
   setClusterId,
 } from './cluster-id.js';
 import { ConfigError, neverPriority } from './config.js';
-import { becomeFollower, raiseTermToLimit } from './election.js';
-import type { AppendEntriesCall, AppendEntriesReply, Message, PreVoteCall } from './message.js';
+import type {
+  AppendEntriesCall,
+  AppendEntriesReply,
+  Message,
+  PreVoteReply,
+  RequestVoteReply,
+} from './message.js';
 import type { LogIndex, LogPosition, NodeId, Term } from './position.js';
-import { comparePositions, origin } from './position.js';
 import type { State } from './state.js';
 
 /** Plain data, because a `Recorder` writes it as JSON. */
@@ -39,19 +47,21 @@ export interface OwnData {
   readonly hasOwnHistory: boolean;
   clusterId: number | undefined;
   /** The nodes that have shown another `clusterId`. */
-  strangers: NodeId[];
+  strangers: { readonly id: NodeId; readonly hasData: boolean }[];
   /** Null unless the storage is a copy. */
   copy: Copy | null;
+  /** The voters whose latest vote or pre-vote was that of a copy. */
+  copies: NodeId[];
   /** The commit index in the first call of this term whose entries the node could take. */
   awaited: { readonly term: Term; readonly index: LogIndex } | null;
 }
 
 interface Copy {
-  /** The voters that have not asked for a pre-vote yet. */
-  missing: NodeId[];
-  /** The highest term and the most up-to-date log among those that have. */
-  term: Term;
-  best: LogPosition;
+  readonly isSeed: boolean;
+  /** The last term in which this run has granted a vote, or 0. */
+  votedTerm: Term;
+  /** The candidate of that vote has called as the leader. */
+  isConfirmed: boolean;
   /** A leader has begun to send its log from the start. */
   isAdmitted: boolean;
 }
@@ -65,9 +75,11 @@ export const joiningVote = '(new)';
 /** A node reports what it waits for after this many election timeouts. */
 const waitingTimeouts = 3;
 
-/** Rule 4. Call it when the log is recovered. */
-export function copyOf<C, S>(state: State<C, S>): Copy {
-  return { missing: otherVoters(state), term: 0, best: origin, isAdmitted: false };
+/** Rules 4 and 5. Call it when the log is recovered. */
+export function copyOf<C, S>(state: State<C, S>, isCopy = false): Copy | null {
+  const isSeed = hasOnlySeed(state);
+  if (!state.own.isStored || isBlank(state) || !(isCopy || isSeed)) return null;
+  return { isSeed, votedTerm: 0, isConfirmed: false, isAdmitted: false };
 }
 
 function otherVoters<C, S>({ id, log }: State<C, S>): NodeId[] {
@@ -86,18 +98,7 @@ export function isBlank<C, S>(state: State<C, S>): boolean {
 
 /** Rules 2 and 4. */
 export function isJoining<C, S>({ votedFor, own: { copy } }: State<C, S>): boolean {
-  return votedFor === joiningVote || (copy !== null && copy.missing.length > 0);
-}
-
-/** It asks for pre-votes without leading, because other copies may know it as a voter. */
-export function isCopiedLearner<C, S>(state: State<C, S>): boolean {
-  const { own, votedFor, removedAt } = state;
-  return own.copy !== null && !state.isVoter && votedFor !== joiningVote && removedAt === null;
-}
-
-/** True if the log ends before `lostPosition`, or before the best log that a copy has seen. */
-export function isMissingEntries<C, S>(state: State<C, S>): boolean {
-  return !mayVoteForLog(state, state.log.lastPosition);
+  return votedFor === joiningVote || copy?.isConfirmed === false;
 }
 
 /** True if an election of this node needs all voters: it is the first one, or this is a copy. */
@@ -105,14 +106,15 @@ export function needsAllVotes<C, S>(state: State<C, S>): boolean {
   return state.own.isStored && (!hasBegun(state) || state.own.copy !== null);
 }
 
-/** True if the node may vote for a candidate whose log ends at this position (§5.4.1). */
-export function mayVoteFor<C, S>(state: State<C, S>, last: LogPosition): boolean {
-  if (!state.own.isStored) return state.isUpToDate(last);
-  return !isJoining(state) && !isSoleVoter(state) && mayVoteForLog(state, last);
+/** True if an election that needs all voters can do without this one: see rule 5. */
+export function isLeftOut<C, S>({ own }: State<C, S>, id: NodeId): boolean {
+  return own.copy?.isSeed === true && own.strangers.some((each) => each.id === id);
 }
 
-function mayVoteForLog<C, S>(state: State<C, S>, last: LogPosition): boolean {
-  return state.isUpToDate(last) && comparePositions(last, state.own.copy?.best ?? origin) >= 0;
+/** True if the node may vote for a candidate whose log ends at this position (§5.4.1). */
+export function mayVoteFor<C, S>(state: State<C, S>, last: LogPosition): boolean {
+  if (!state.isUpToDate(last)) return false;
+  return !state.own.isStored || (state.votedFor !== joiningVote && !isSoleVoter(state));
 }
 
 /**
@@ -120,13 +122,14 @@ function mayVoteForLog<C, S>(state: State<C, S>, last: LogPosition): boolean {
  * ConfigError if the node has lost its data, or belongs to another cluster.
  */
 export function admits<C, S>(state: State<C, S>, message: Message<C>): boolean {
+  if (message.type === 'preVoteReply' || message.type === 'requestVoteReply')
+    noteVoter(state, message);
+  if (!state.own.isStored) return true;
   if (isOfOtherCluster(state, message)) return false;
   if (message.type === 'exclusionNotice' && message.reason === 'emptied') {
     if (awaitsAdmission(state)) endUnlessRejoining(state, message.from);
   } else if (isBlank(state)) {
     return admitsWhileBlank(state, message);
-  } else if (message.type === 'preVoteCall') {
-    noteVoter(state, message);
   }
   return true;
 }
@@ -152,12 +155,13 @@ function admitsWhileBlank<C, S>(state: State<C, S>, message: Message<C>): boolea
 
 function endUnlessRejoining<C, S>({ id, own }: State<C, S>, from: NodeId): void {
   if (own.rejoins) return;
-  const fault = own.copy === null ? 'is empty' : 'is a copy, which may be out of date';
+  const ofCopy = own.copy?.isSeed ? 'has only the seed' : 'is a copy, which may be out of date';
+  const fault = own.copy === null ? 'is empty' : ofCopy;
   const text =
     `${id} is a voter in the cluster of ${from}, but its storage ${fault}. If ${id} runs twice, ` +
-    'leave this one stopped. Otherwise start it with its own storage, or let the leader call ' +
+    'leave this one stopped. Otherwise let the leader call ' +
     `changeConfig(toDemoted(config, '${id}')), start ${id} again, and make it a voter with ` +
-    'toJointConsensus';
+    'toJointConsensus. If a majority of the voters has lost its data, see seedStore';
   throw new ConfigError('recovered', text);
 }
 
@@ -186,6 +190,7 @@ export function refusesLeader<C, S>(state: State<C, S>, call: AppendEntriesCall<
   const { own } = state;
   if (call.clusterId !== undefined && own.isStored) setClusterId(state, call.clusterId);
   if (own.copy === null) return false;
+  own.copy.isConfirmed ||= own.copy.votedTerm === call.term && state.votedFor === call.from;
   own.copy.isAdmitted ||= call.entries.prevPosition.index === 0;
   return isJoining(state) && !own.copy.isAdmitted;
 }
@@ -205,19 +210,14 @@ export function noteProgress<C, S>(state: State<C, S>, call: AppendEntriesCall<C
   state.hardStateDue = true;
 }
 
-/** Rule 4. A voter that asks for pre-votes does not lead, and shows its term and its log. */
-function noteVoter<C, S>(state: State<C, S>, { from, term, lastPosition }: PreVoteCall): void {
-  const { copy } = state.own;
-  if (copy === null || !copy.missing.includes(from)) return;
-  if (term > state.termLimit) return raiseTermToLimit(state, from);
-  copy.missing = copy.missing.filter((id) => id !== from);
-  copy.term = Math.max(copy.term, term);
-  if (comparePositions(lastPosition, copy.best) > 0) copy.best = lastPosition;
-  if (copy.missing.length > 0) return;
-  if (copy.term > state.currentTerm) becomeFollower(state, copy.term, null);
-  // The original may have voted in this term.
-  state.votedFor ??= state.id;
-  state.hardStateDue = true;
+/** Rule 4 on a candidate. */
+function noteVoter<C, S>(
+  state: State<C, S>,
+  { from, isCopy }: PreVoteReply | RequestVoteReply,
+): void {
+  const { own } = state;
+  own.copies = own.copies.filter((id) => id !== from && state.peer(id) !== undefined);
+  if (isCopy) own.copies.push(from);
 }
 
 /** A joining node can't lead, which also tells its leader that it joins. */
@@ -252,9 +252,9 @@ export function waitingOf<C, S>(state: State<C, S>): Waiting | null {
   if (state.role === 'leader' || state.leaderAlive || state.removedAt !== null) return null;
   if (state.votedFor === joiningVote) return { id, reason: 'joining', nodes: [] };
   if (state.log.lastIndex === 0) return { id, reason: 'notAdded', nodes: [] };
-  if (!needsAllVotes(state)) return null;
+  if (!needsAllVotes(state) || !state.isVoter) return null;
   const granted = state.role === 'candidate' ? votes : preVotes;
-  const silent = otherVoters(state).filter((each) => !granted.has(each));
-  const nodes = own.copy !== null && own.copy.missing.length > 0 ? [...own.copy.missing] : silent;
-  return nodes.length === 0 ? null : { id, reason: own.copy ? 'copy' : 'founding', nodes };
+  const nodes = otherVoters(state).filter((each) => !granted.has(each) && !isLeftOut(state, each));
+  const reason = own.copy?.isSeed === false ? 'copy' : 'founding';
+  return nodes.length === 0 ? null : { id, reason, nodes };
 }

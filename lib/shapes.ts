@@ -36,7 +36,7 @@ export function hasMessageShape(message: Message): boolean {
     case 'requestVoteCall':
       return isObject(message.lastPosition) && isFlag(message.isTransfer);
     case 'requestVoteReply':
-      return isFlag(message.voteGranted);
+      return isFlag(message.voteGranted) && isFlag(message.isCopy);
     case 'removalNotice':
       return isObject(message.position);
     case 'exclusionNotice':
@@ -44,6 +44,7 @@ export function hasMessageShape(message: Message): boolean {
         isObject(message.lastPosition) && isList(message.voters) && message.voters.every(isSender)
       );
     case 'preVoteReply':
+      return isFlag(message.isCopy);
     case 'timeoutNow':
       return true;
     default:

@@ -8,13 +8,16 @@ function describeWaiting({ id, reason, nodes }: Waiting): string {
   const waits = `${id} waits for ${nodes.join(' and ')}`;
   switch (reason) {
     case 'founding':
-      return `${waits}: a new cluster begins when all its initialVoters run`;
+      return `${waits}: a new cluster begins when all its voters run`;
     case 'copy':
       return `${waits}: its storage was copied or moved, so all voters must answer`;
     case 'notAdded':
       return `${id} has no initialVoters, so it waits until a leader adds it as a learner`;
     case 'joining':
-      return `${id} waits for a leader among the other nodes, and votes when it has their data`;
+      return (
+        `${id} waits for a leader among the other nodes, and votes when it has their data. ` +
+        'If a majority of the voters has lost its data, see seedStore'
+      );
   }
 }
 

@@ -123,13 +123,13 @@ function headerOf(message: Message): readonly (string | number | boolean)[] {
       return [...common, round, lastPosition.term, lastPosition.index];
     }
     case 'preVoteReply':
-      return [...common, message.round];
+      return [...common, message.round, ...copyMarkOf(message)];
     case 'requestVoteCall': {
       const { isTransfer, lastPosition } = message;
       return [...common, isTransfer, lastPosition.term, lastPosition.index];
     }
     case 'requestVoteReply':
-      return [...common, message.voteGranted];
+      return [...common, message.voteGranted, ...copyMarkOf(message)];
     case 'appendEntriesCall':
       return [...common, message.round, message.commitIndex];
     case 'appendEntriesReply': {
@@ -167,8 +167,8 @@ function messageOf<C>(
       return { type: 'preVoteCall', from, term, round: naturalOf(round), lastPosition };
     }
     case kindOf.preVoteReply: {
-      const [round] = fieldsOf(own, 1);
-      return { type: 'preVoteReply', from, term, round: naturalOf(round) };
+      const [round, mark] = voteFieldsOf(own);
+      return { type: 'preVoteReply', from, term, round: naturalOf(round), ...mark };
     }
     case kindOf.requestVoteCall: {
       const [transfer, indexTerm, index] = fieldsOf(own, 3);
@@ -177,8 +177,8 @@ function messageOf<C>(
       return { type: 'requestVoteCall', from, term, isTransfer, lastPosition };
     }
     case kindOf.requestVoteReply: {
-      const [voteGranted] = fieldsOf(own, 1);
-      return { type: 'requestVoteReply', from, term, voteGranted: booleanOf(voteGranted) };
+      const [granted, mark] = voteFieldsOf(own);
+      return { type: 'requestVoteReply', from, term, voteGranted: booleanOf(granted), ...mark };
     }
     case kindOf.appendEntriesCall: {
       const [round, commitIndex] = fieldsOf(own, 2).map(naturalOf) as [number, number];
@@ -215,6 +215,15 @@ function messageOf<C>(
     default:
       throw new DecodeError('a message of an unknown kind');
   }
+}
+
+/** A further field, so that a node that lacks the rule for copies drops the vote. */
+function copyMarkOf({ isCopy }: { readonly isCopy?: boolean }): readonly string[] {
+  return isCopy ? ['copy'] : [];
+}
+
+function voteFieldsOf(own: readonly unknown[]): [unknown, { readonly isCopy?: true }] {
+  return own[1] === 'copy' ? [fieldsOf(own, 2)[0], { isCopy: true }] : [fieldsOf(own, 1)[0], {}];
 }
 
 function booleanOf(value: unknown): boolean {

@@ -12,7 +12,7 @@ export function newRunId(): number {
 export function runsTwice(id: NodeId): ConfigError {
   const text =
     `${id} already runs in another process or page, so this one has ended. To add a node, give ` +
-    'it a new id and an empty storage, start it without initialVoters, and make it a learner. ' +
-    `To move ${id}, stop the other one first, and take its storage along`;
+    `it a new id and an empty storage, and change the members. To move ${id}, stop the other ` +
+    'one first';
   return new ConfigError('id', text);
 }

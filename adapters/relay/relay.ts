@@ -96,8 +96,8 @@ export function relay(options: RelayOptions = {}): Observable<RelayEvent> {
 
 function openToAll(option: string, { host, port }: Address): ConfigError {
   const text =
-    `each program that reaches ${joined(host, port)} could enter any room. Give relay() the ` +
-    'option admit, or listen on 127.0.0.1. If the path of a room is enough to protect it, allow ' +
+    `each program that reaches ${joined(host, port)} could enter any room. Listen on ` +
+    '127.0.0.1, or call relay() with admit. If the path of a room is enough to protect it, allow ' +
     'this with --insecure or the option insecure';
   return new ConfigError(option, text);
 }

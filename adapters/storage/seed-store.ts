@@ -45,7 +45,8 @@ interface Seed<C, S> {
  * Writes the data of an old cluster into an empty store, for a new cluster of these `voters`. Seed
  * the store of each voter from the same source. The voters and the source give the cluster its id,
  * so a node with another seed, with none, or of the old cluster ends with a ConfigError when it
- * meets the new one. Stop all old nodes first: a majority of them would go on by itself.
+ * meets the new one. The new cluster begins when all its voters run. Stop all old nodes first: a
+ * majority of them would go on by itself.
  *
  * The source is one of these:
  * - A backup: the `appliedPosition` of a state machine, and as `data` its `state` of the same

@@ -310,6 +310,8 @@ class Harness<C, S> {
     return [
       { type: 'preVoteCall', from, term, round: 5, lastPosition: position },
       { type: 'preVoteReply', from, term, round: 5 },
+      { type: 'preVoteReply', from, term, round: 6, isCopy: true },
+      { type: 'requestVoteReply', from, term, voteGranted: true, isCopy: true },
       { type: 'requestVoteCall', from, term, isTransfer: true, lastPosition: position },
       { type: 'requestVoteReply', from, term, voteGranted: true },
       { type: 'removalNotice', from, term, position },

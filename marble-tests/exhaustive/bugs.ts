@@ -201,16 +201,8 @@ export const bugs: readonly Bug[] = [
     rule: '(3) Leader Completeness',
   },
   {
-    ...existing('a copy votes for a log that is behind another voter'),
+    ...existing('a copy is elected by a majority'),
     scenario: 'an older copy',
     rule: '(3) Leader Completeness',
-  },
-  {
-    name: 'a copy keeps its older term',
-    file: 'lib/own-data.ts',
-    before: 'copy.term = Math.max(copy.term, term);',
-    after: '',
-    scenario: 'a copy from before a vote',
-    rule: '(1) Election Safety',
   },
 ];

@@ -174,7 +174,8 @@ export class Member {
     const after = viewOf(node);
     // Only a network can tell two processes apart that both have the data of their id.
     const isSecond = this.name !== this.id && this.isReplaced;
-    if (isSecond && node['state'].own.copy?.missing.length === 0) return this.end();
+    if (isSecond && (node['state'].own.copy?.isConfirmed || node.role === 'leader'))
+      return this.end();
     this.check('T', brokenTransition(before, input, after));
     this.onStep(before, after);
     if (this.isJoining) this.isJoining = false;

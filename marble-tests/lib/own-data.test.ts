@@ -160,12 +160,15 @@ describe('an emptied voter', () => {
     expect(() => cluster.campaign('c', 'b')).toThrow(ConfigError);
   });
 
-  it.each([{ initialVoters: abc }, {}])('ends when the leader calls, with %j', (config) => {
-    const cluster = running();
-    cluster.start('b', config);
-    expect(() => beat(cluster, 'a')).toThrow(steps);
-    expect(cluster.log('b')).toEqual([]);
-  });
+  it.each([{ initialVoters: abc }, { initialVoters: ['b', 'c', 'd'] }, {}])(
+    'ends when the leader calls, with %j',
+    (config) => {
+      const cluster = running();
+      cluster.start('b', config);
+      expect(() => beat(cluster, 'a')).toThrow(steps);
+      expect(cluster.log('b')).toEqual([]);
+    },
+  );
 
   it('gives no vote without initialVoters, before and after a call of the leader', () => {
     const cluster = running(3, { rejoins: true });
@@ -281,30 +284,44 @@ describe('a copied storage', () => {
     expect(waiting(cluster, 'b')).toEqual({ id: 'b', reason: 'copy', nodes: ['a'] });
   });
 
-  it('votes only for the best log once all voters have answered', () => {
+  it('votes with all others for the best log, and then follows as a voter', () => {
     const cluster = outdated();
     cluster.crash('a');
-    timeOut(cluster, 'a');
-    cluster.deliver({ to: 'b' });
-    for (const id of ['c', 'b', 'c']) cluster.campaign(id, 'b', 'c');
+    for (const id of ['c', 'b']) cluster.campaign(id);
     expect(leaders(cluster)).toEqual([]);
     cluster.elect('a');
-    expect([cluster.commands('b'), cluster.disk('b').marks.isCopy]).toEqual([
-      ['x', 'y'],
-      undefined,
-    ]);
+    expect(cluster.commands('b')).toEqual(['x', 'y']);
+    expect(cluster.disk('b').marks.isCopy).toBeUndefined();
   });
 
-  it('gives no vote in a term in which the original may have voted', () => {
+  it('elects no stale leader if the cluster has grown since the copy', () => {
     const cluster = running();
     const copy = copyOf(cluster, 'b');
-    cluster.elect('c');
-    for (const id of ['a', 'c']) cluster.crash(id);
+    for (const id of ['d', 'e']) cluster.start(id);
+    change(cluster, 'a', { ...clusterOf(abc), nonVoters: ['d', 'e'] });
+    beat(cluster, 'a');
+    change(cluster, 'a', toJointConsensus(cluster.node('a').config, ['d', 'e'], []));
+    cluster.settle();
+    cluster.elect('d');
+    commit(cluster, 'd', 'y', 'b', 'd', 'e');
     cluster.start('b', copy);
-    for (const id of ['a', 'c']) timeOut(cluster, id);
-    cluster.deliver({ to: 'b' });
-    cluster.persist('b');
-    expect(cluster.disk('b')).toMatchObject({ currentTerm: 2, votedFor: 'b' });
+    for (const id of [...abc, ...abc]) cluster.campaign(id, ...abc);
+    expect(leaders(cluster)).toEqual([]);
+  });
+
+  it('does not take the vote of the original for its own', () => {
+    const cluster = running();
+    cluster.start('b', copyOf(cluster, 'b'));
+    expect(() => beat(cluster, 'a')).toThrow(/its storage is a copy/);
+  });
+
+  it('starts if all were moved, although one voter has missed a removal', () => {
+    const cluster = running(4);
+    change(cluster, 'a', toJointConsensus(cluster.node('a').config, [], ['d']));
+    cluster.settle('a', 'b', 'd');
+    for (const id of abc) cluster.start(id, copyOf(cluster, id));
+    cluster.campaign('a', 'b', 'c');
+    expect(cluster.node('a')).toMatchObject({ role: 'leader', currentTerm: 2 });
   });
 
   it('reaches a term that is far ahead', () => {
@@ -347,14 +364,6 @@ describe('a copied storage', () => {
       ['x', 'y'],
       undefined,
     ]);
-  });
-
-  it('needs all votes, so that no other copy meets a leader too early', () => {
-    const cluster = running();
-    for (const id of abc) cluster.start(id, copyOf(cluster, id));
-    cluster.campaign('c');
-    for (const id of ['a', 'b', 'a']) cluster.campaign(id, 'a', 'b');
-    expect(leaders(cluster)).toEqual([]);
   });
 
   it.each([1, 3, 5])('starts if all %i voters were moved, and none of them ends', (voters) => {
@@ -437,6 +446,20 @@ describe('a node of another cluster', () => {
     cluster.campaign('a', 'c');
     expect(() => cluster.campaign('c')).toThrow(/c belongs to a cluster/);
     cluster.elect('a', 'b');
+  });
+
+  it('does not count if it was seeded again, and the seeded cluster needs only a majority', () => {
+    const cluster = stored();
+    for (const id of abc) cluster.start(id, seeded('monday'));
+    cluster.elect('a');
+    commit(cluster, 'a', 'y', 'a', 'b');
+    cluster.start('b', seeded('monday'));
+    cluster.campaign('c', 'b');
+    expect(leaders(cluster)).toEqual(['a']);
+    expect(() => beat(cluster, 'a')).toThrow(/b is a voter .* its storage has only the seed/);
+    cluster.intercept();
+    cluster.crash('a');
+    cluster.elect('a', 'c');
   });
 
   it.each([{}, { hasOwnHistory: true }])('ends if only it was seeded, beside %j', (config) => {

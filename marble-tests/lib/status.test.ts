@@ -6,6 +6,7 @@ import {
   distinctUntilChanged,
   filter,
   map,
+  mergeMap,
   NEVER,
   of,
   pipe,
@@ -155,10 +156,10 @@ it(
   'a follower is not ready while its disk hangs, and keeps its leader',
   marbles((m) => {
     const { a, c } = cluster();
-    m.cold('40ms x').subscribe(() => {
-      c.disk.hold();
-      a.machine.dispatch$(1).subscribe();
-    });
+    m.cold('40ms x').subscribe(() => c.disk.hold());
+    m.cold('40ms x')
+      .pipe(mergeMap(() => a.machine.dispatch$(1)))
+      .subscribe();
     m.cold('200ms x').subscribe(() => c.disk.release());
     const isReady$ = part(c, ({ isReady }) => isReady);
     m.expect(isReady$, '^ 300ms !').toBeObservable('f 16ms t 115ms f 66ms t', flags);

@@ -28,8 +28,8 @@ const conflictsStay: Change = {
 
 const nextIndexStays: Change = {
   file: 'lib/replication.ts',
-  before: '  peer.goBack(next, state.round);\n',
-  after: '',
+  before: '  peer.goBack(next, state.round);\n  if (next',
+  after: '  if (next',
 };
 
 const oneFollowerCommits: Change = {
@@ -42,7 +42,7 @@ const commitsAlone: Change = { ...oneFollowerCommits, after: 'state.durableIndex
 
 const winsWithoutVotes: Change = {
   file: 'lib/election.ts',
-  before: 'if (hasQuorum(state.log.latestConfig, (id) => state.votes.has(id))) becomeLeader',
+  before: 'if (hasWon(state, state.votes)) becomeLeader',
   after: 'becomeLeader',
 };
 
@@ -180,7 +180,7 @@ const changes: Record<string, Record<string, Change>> = {
     },
     'restart the election timer with each call of the current leader (Figure 2, §5.2)': {
       file: 'lib/election.ts',
-      before: '  state.leaderAlive = true;\n  waitForLeader(state);',
+      before: '  state.leaderAlive = true;\n  if (!keepsTimer(state)) waitForLeader(state);',
       after: '  state.leaderAlive = true;',
     },
     'restart the election timer when they grant a vote, not when they refuse (Figure 2, §5.2)': {
@@ -308,8 +308,8 @@ const changes: Record<string, Record<string, Change>> = {
     },
     'a candidate wins only when C_old and C_new have each given it a majority (§6)': {
       file: 'lib/election.ts',
-      before: 'hasQuorum(state.log.latestConfig, (id) => state.votes',
-      after: 'hasQuorum({ ...state.log.latestConfig, newVoters: [] }, (id) => state.votes',
+      before: 'hasQuorum(config, counts)',
+      after: 'hasQuorum({ ...config, newVoters: [] }, counts)',
     },
     'a server that is only in C_new can win an election during the change (§6)': {
       file: 'lib/state.ts',

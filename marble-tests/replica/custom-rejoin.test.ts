@@ -229,12 +229,9 @@ describe('with fake timers', () => {
     expect(await read('d')).toBe(2);
   });
 
-  it('a node with other initial voters ends, and then rejoins with the right ones', async () => {
-    const { swap, read, endOf } = await running();
-    await swap('c', undefined, { initialVoters: ['c'] });
-    await pass(3000);
-    expect(await endOf('c')).toContain('c belongs to a cluster with the voters c, but a leads');
-    await swap('c');
+  it('an emptied node rejoins although its list is not that of the founders', async () => {
+    const { swap, read } = await running();
+    await swap('c', undefined, { initialVoters: ['b', 'c', 'd'] });
     await pass(3000);
     expect(await read('c')).toBe(2);
   });

@@ -17,7 +17,7 @@ import type { Observable } from 'rxjs';
 import { defer, filter, map, mergeWith, pipe, Subject, tap } from 'rxjs';
 import type { HardState, NetworkAction, StorageAction } from '../../../lib/action.js';
 import type { Recovered } from '../../../lib/config.js';
-import { ConfigError } from '../../../lib/config.js';
+import { ConfigError, neverPriority } from '../../../lib/config.js';
 import type { NetworkInput } from '../../../lib/input.js';
 import type { AppendEntriesReply, Message } from '../../../lib/message.js';
 import { joiningVote } from '../../../lib/own-data.js';
@@ -201,15 +201,20 @@ function wrapped(vote: Vote, generation: number): AppendEntriesReply {
     term: 0,
     round: vote.type === 'preVoteReply' ? vote.round : voteRound,
     generation,
-    priority: 1,
+    priority: vote.isCopy ? neverPriority : 1,
     refused: true,
     lastPosition: { term, index: 1 },
     ...(clusterId !== undefined && { clusterId }),
   };
 }
 
-function unwrapped({ from, round, lastPosition: { term }, clusterId }: AppendEntriesReply): Vote {
-  const header = { from, term, ...(clusterId !== undefined && { clusterId }) };
+function unwrapped({ from, round, lastPosition, clusterId, priority }: AppendEntriesReply): Vote {
+  const header = {
+    from,
+    term: lastPosition.term,
+    ...(clusterId !== undefined && { clusterId }),
+    ...(priority === neverPriority && { isCopy: true }),
+  };
   if (round === voteRound) return { type: 'requestVoteReply', ...header, voteGranted: true };
   return { type: 'preVoteReply', ...header, round };
 }

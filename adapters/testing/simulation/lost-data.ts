@@ -83,7 +83,7 @@ export class LostData<State, Command> {
       const copy = random.chance(0.5) ? backup : null;
       if (member.running !== null && happens()) this.double(id, copy, random);
     } else if (kind === 'copied-disk' && (backup === null || random.chance(0.2))) {
-      if (this.agreesOnVoters() && happens()) this.moveAll();
+      if (happens()) this.moveAll();
     } else if (this.isDispensable(id) && happens()) {
       if (kind === 'wiped-disk') this.wipe(member, random.chance(0.5));
       else if (backup !== null) this.replace(member, backup, 'an older copy of its disk');
@@ -100,24 +100,12 @@ export class LostData<State, Command> {
     return this.configs.every((config) => isQuorum(config, (each) => each !== id));
   }
 
-  /** A copy waits only for the voters that it names, so it must name all. */
+  /** The copy of a sole voter leads at once. */
   private usableBackup(id: string): Content | null {
     const backup = this.backups.get(id);
     const known = backup?.view.log.latestConfig ?? null;
     if (backup === undefined || known === null || backup.view.currentTerm === 0) return null;
-    // The voters of a proposed cluster have no log at first, so they ask for no pre-vote.
-    const { profile, checker } = this.context.world;
-    if (profile.createsCluster && checker.commits.lastIndex === 0) return null;
-    const voters = this.configs.flatMap(votersOf);
-    return voters.every((each) => each === id || isVoter(known, each)) ? backup : null;
-  }
-
-  /** Otherwise a copy could wait for a node that does not ask it for a pre-vote. */
-  private agreesOnVoters(): boolean {
-    const { checker } = this.context.world;
-    const { configs } = this;
-    const saved = configs.flatMap(votersOf).map((id) => checker.view(id).disk.log.latestConfig);
-    return new Set([...configs, ...saved].map((each) => each && votersOf(each).join())).size === 1;
+    return votersOf(known).some((each) => each !== id) ? backup : null;
   }
 
   private copyOf(id: string): Content {
@@ -164,12 +152,10 @@ export class LostData<State, Command> {
     const { world, network, initialVoters } = this.context;
     const { time, profile } = world;
     const founds = initialVoters.length > 1 && initialVoters.includes(id) && random.chance(0.7);
-    const known = copy?.view.log.latestConfig ?? null;
     world.history.add(id, '2', () => `runs twice, on ${copy ? 'a copy' : 'an empty disk'}`);
     const twin = startTwin(world, network, {
       config: { id, rejoins: profile.rejoins, ...(founds && { initialVoters }) },
       disk: copy?.disk.copy() ?? new Disk(),
-      otherVoters: known && votersOf(known).filter((each) => each !== id),
       random,
     });
     this.twin = twin;

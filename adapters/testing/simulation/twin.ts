@@ -21,8 +21,6 @@ import type { World } from './world.js';
 export interface TwinOptions {
   readonly config: RaftConfig<Uint8Array, Uint8Array>;
   readonly disk: Disk;
-  /** The other voters that a copy names. Null for an empty disk. */
-  readonly otherVoters: readonly string[] | null;
   readonly random: Random;
 }
 
@@ -30,7 +28,7 @@ export interface TwinOptions {
 export function startTwin(
   world: World,
   network: SimulatedNetwork,
-  { config, disk, otherVoters, random }: TwinOptions,
+  { config, disk, random }: TwinOptions,
 ): Subscription {
   const { id } = config;
   const { heartbeatMs, electionTimeoutMs } = world.profile;
@@ -44,26 +42,22 @@ export function startTwin(
     torn: () => null,
   };
   const { recovered, storage } = diskStore(disk, place);
-  const missing = otherVoters && new Set(otherVoters);
   // Before the first commit it may take part in a first election, as the original does.
   let mayCount = world.checker.commits.lastIndex === 0;
 
   const onInput = (input: SimulatedInput): SimulatedInput => {
     const message = input.type === 'received' ? input.message : null;
-    if (message?.type === 'preVoteCall') missing?.delete(message.from);
     const isFed = message?.type === 'appendEntriesCall' && message.entries.prevPosition.index === 0;
-    mayCount ||= isFed || input.type === 'snapshotReceived' || missing?.size === 0;
+    mayCount ||= isFed || input.type === 'snapshotReceived';
     return input;
   };
   const goesOn = (action: SimulatedAction): boolean => {
     if (!counts(action)) return true;
-    // A copy may repeat a vote of the original.
-    const isRepeated =
-      'message' in action &&
-      action.message.type === 'requestVoteReply' &&
-      action.message.term === recovered.currentTerm &&
-      action.to === recovered.votedFor;
-    if (!mayCount && !isRepeated) world.fail(`(G11) a second process counts as ${id}`);
+    // The vote or the candidacy of a copy counts only together with all other voters.
+    const needsAll =
+      recovered.isCopy === true &&
+      (action.type === 'roleChanged' || ('message' in action && 'isCopy' in action.message));
+    if (!mayCount && !needsAll) world.fail(`(G11) a second process counts as ${id}`);
     return false;
   };
   const core = pipe(map(onInput), raft({ ...config, ...recovered }), takeWhile(goesOn));

@@ -22,8 +22,8 @@ export const defects: readonly Mutant[] = [
   {
     name: 'truncation keeps the index of issued writes',
     failure: 'S3',
-    file: 'lib/replication.ts',
-    before: '  state.issuedIndex = Math.min(state.issuedIndex, index);\n',
+    file: 'lib/state.ts',
+    before: '    this.issuedIndex = Math.min(this.issuedIndex, index);\n',
     after: '',
   },
   {
@@ -114,7 +114,7 @@ export const defects: readonly Mutant[] = [
     name: 'a new term keeps the vote of the old one',
     failure: 'S12, A3',
     file: 'lib/election.ts',
-    before: '    state.votedFor = null;\n',
+    before: '    if (state.votedFor !== joiningVote) state.votedFor = null;\n',
     after: '',
   },
   {

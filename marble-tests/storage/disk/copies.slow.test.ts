@@ -135,8 +135,9 @@ it('a seeded folder may be copied to its machine', async () => {
   for (const id of all) {
     await seedStore(await nodes.open(id), { position: { term: 1, index: 5 }, data: 7 }, all);
     nodes.putCopy(id);
+    expect(await isCopy(nodes, id)).toBe(false);
   }
-  await nodes.start('a', 'b');
+  await nodes.start(...all);
   expect(await nodes.onLeader((machine) => machine.read())).toBe(7);
 });
 

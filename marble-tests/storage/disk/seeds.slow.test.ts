@@ -12,7 +12,7 @@ import { LoopNodes } from './loop-nodes.js';
 
 const all = ['a', 'b', 'c'];
 const position = { term: 2, index: 30 };
-const otherCluster = 'the same seed';
+const otherCluster = 'from other seeds';
 
 async function seed(nodes: LoopNodes, data: number, ...ids: string[]): Promise<void> {
   for (const id of ids) await seedStore(await nodes.open(id), { position, data }, all);
