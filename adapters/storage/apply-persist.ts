@@ -12,7 +12,9 @@ export function applyPersist<C, S>(
   saved: Partial<Recovered<C, S>>,
   actions: StorageAction<C, S> | Iterable<StorageAction<C, S>>,
 ): Recovered<C, S> {
-  let { currentTerm = 0, votedFor = null, clusterId, snapshot = null } = saved;
+  const { clusterId: savedId, ...kept } = saved;
+  let { currentTerm = 0, votedFor = null, snapshot = null } = saved;
+  let clusterId = savedId;
   const log = new MutableLog<C>();
   if (snapshot) log.compactTo(snapshot.position);
   if (saved.entries) log.replaceAfter(saved.entries);
@@ -22,7 +24,6 @@ export function applyPersist<C, S>(
     if (action.hardState) ({ currentTerm, votedFor, clusterId } = action.hardState);
     snapshot = action.snapshot ?? snapshot;
   }
-  const { clusterId: _replaced, ...kept } = saved;
   const hardState = { currentTerm, votedFor, ...(clusterId !== undefined && { clusterId }) };
   return { generation: 0, ...kept, ...hardState, snapshot, entries: log.entries() };
 }

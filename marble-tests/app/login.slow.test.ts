@@ -67,6 +67,7 @@ describe('a session', () => {
 
   it('is valid at once on a node that is behind', async () => {
     const { cluster, a, c } = await startLogins();
+    await expect.poll(() => a.adapter.count({ model: 'user' })).toBe(0);
     cluster.cut$.next(['c']);
     const { json } = await a.ask('sign-up/email', ann);
     const found = c.internalAdapter.findSession(json.token);

@@ -58,7 +58,7 @@ export class OwnMarks {
     // A tool such as `seedStore` makes one write, and its folder may then be copied to a machine.
     const isOfCore = ({ startedFrom, sequence }: Write): boolean => !!startedFrom || sequence > 1;
     if (!this.hasIdentity && actions.some(isOfCore)) await this.identify();
-    const hardState = actions.findLast((action) => action.hardState)?.hardState;
+    const hardState = actions.filter((action) => action.hardState).at(-1)?.hardState;
     if (hardState) await this.saveClusterId(hardState.clusterId);
     await write();
     if (this.isCopy && hardState && !hardState.isCopy) await this.saveIdentity('store');
