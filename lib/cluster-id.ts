@@ -167,8 +167,9 @@ export function otherCluster<C, S>({ id, log, own }: State<C, S>, other: string)
     : 'without initialVoters, and make it a learner';
   const text =
     `${id} belongs to a cluster with the voters ${listOf(log.latestConfig.voters)}, but ${other}. ` +
-    'The two began apart, with other initialVoters, or from other seeds. Correct the side that ' +
-    `is wrong, and delete its storage. To add a node, start it on an empty storage ${steps}`;
+    'The two began apart, with other initialVoters, or from other seeds. For a new cluster, ' +
+    'give all nodes the same list or seed, and empty storages. To add a node to a cluster that ' +
+    `has data, start that node on an empty storage ${steps}`;
   return new ConfigError('initialVoters', text);
 }
 
