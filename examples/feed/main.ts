@@ -71,7 +71,7 @@ function command(usage: string, purpose: string, action: Parameters<Command['act
   program.command(usage).description(purpose).action(action);
 }
 
-command('init', 'name the first cluster', init);
+command('init', 'make the folders of the first cluster', init);
 command('node <id>', 'run a node in the foreground', (id: string) => runNode(known(id)));
 command('start <ids...>', 'run nodes in the background', (all: string[]) => start(all.map(known)));
 command('stop [ids...]', 'stop these nodes, or all', (some: string[]) =>

@@ -66,10 +66,11 @@ export async function createCluster(
 ): Promise<void> {
   const cluster = `feed-${randomBytes(4).toString('hex')}`;
   await mkdir(`${home}/${cluster}`, { recursive: true });
-  if (seed) {
-    for (const id of voters) await seed(await openStore(cluster, id));
-    console.log(`The old cluster stays in ${home}/${currentCluster()}`);
+  for (const id of voters) {
+    const store = await openStore(cluster, id);
+    await (seed ? seed(store) : store.close());
   }
+  if (seed) console.log(`The old cluster stays in ${home}/${currentCluster()}`);
   await symlink(cluster, `${home}/${cluster}.link`);
   await rename(`${home}/${cluster}.link`, `${home}/current`);
   console.log(`The new cluster ${cluster} has the voters ${voters.join(', ')}`);

@@ -106,6 +106,8 @@ export const messages: readonly Message<Bytes>[] = [
   { type: 'preVoteReply', from: 'b', term: 5, round: 1 },
   { type: 'timeoutNow', from: 'b', term: 5 },
   { type: 'preVoteCall', from: 'b', term: 5, clusterId: 7, round: 1, lastPosition: at(5, 8) },
+  { type: 'preVoteReply', from: 'b', term: 5, round: 1, isCopy: true },
+  { type: 'requestVoteReply', from: 'b', term: 5, voteGranted: true, isCopy: true },
   ...(['emptied', 'otherCluster'] as const).map((reason) => ({
     type: 'exclusionNotice' as const,
     from: 'b',

@@ -23,7 +23,7 @@ export const bugs: readonly Bug[] = [
   {
     name: 'a pre-vote needs a majority of all members, with the non-voters',
     file: 'lib/election.ts',
-    before: 'hasQuorum(state.log.latestConfig, (id) => state.preVotes.has(id))',
+    before: 'hasWon(state, state.preVotes)',
     after: '(2 * state.preVotes.size > state.peers.length + 1)',
     scenarios: samplesOf('non-voters', seed, gateSamples),
     rule: 'progress',
@@ -39,9 +39,9 @@ export const bugs: readonly Bug[] = [
   {
     name: 'a node grants no pre-vote to a node whose promotion it has missed',
     file: 'lib/election.ts',
-    before: '} else if (state.isUpToDate(call.lastPosition)) {',
+    before: '} else if (mayVoteFor(state, call.lastPosition) &&',
     after: `} else if (
-      state.isUpToDate(call.lastPosition) && isVoter(state.log.latestConfig, call.from)) {`,
+      mayVoteFor(state, call.lastPosition) && isVoter(state.log.latestConfig, call.from) &&`,
     scenarios: samplesOf('a missed promotion', seed, gateSamples),
     rule: 'progress',
   },
