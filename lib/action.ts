@@ -39,7 +39,7 @@ export interface Waiting {
    * `notAdded`: the node has no `initialVoters`. `joining`: it needs the log of a leader.
    */
   readonly reason: 'founding' | 'copy' | 'notAdded' | 'joining';
-  /** The voters that have not agreed. Empty if the node waits for a leader. */
+  /** The voters that have not answered. Empty if the node waits for a leader. */
   readonly nodes: readonly NodeId[];
 }
 

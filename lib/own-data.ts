@@ -52,6 +52,8 @@ export interface OwnData {
   copy: Copy | null;
   /** The voters whose latest vote or pre-vote was that of a copy. */
   copies: NodeId[];
+  /** The voters that have asked for a pre-vote in this run, while this node needs all votes. */
+  running: NodeId[];
   /** The commit index in the first call of this term whose entries the node could take. */
   awaited: { readonly term: Term; readonly index: LogIndex } | null;
 }
@@ -126,6 +128,7 @@ export function admits<C, S>(state: State<C, S>, message: Message<C>): boolean {
     noteVoter(state, message);
   if (!state.own.isStored) return true;
   if (isOfOtherCluster(state, message)) return false;
+  if (message.type === 'preVoteCall' && needsAllVotes(state)) noteRunning(state, message.from);
   if (message.type === 'exclusionNotice' && message.reason === 'emptied') {
     if (awaitsAdmission(state)) endUnlessRejoining(state, message.from);
   } else if (isBlank(state)) {
@@ -210,6 +213,11 @@ export function noteProgress<C, S>(state: State<C, S>, call: AppendEntriesCall<C
   state.hardStateDue = true;
 }
 
+function noteRunning<C, S>(state: State<C, S>, id: NodeId): void {
+  const { running } = state.own;
+  if (state.peer(id) !== undefined && !running.includes(id)) running.push(id);
+}
+
 /** Rule 4 on a candidate. */
 function noteVoter<C, S>(
   state: State<C, S>,
@@ -254,7 +262,9 @@ export function waitingOf<C, S>(state: State<C, S>): Waiting | null {
   if (state.log.lastIndex === 0) return { id, reason: 'notAdded', nodes: [] };
   if (!needsAllVotes(state) || !state.isVoter) return null;
   const granted = state.role === 'candidate' ? votes : preVotes;
-  const nodes = otherVoters(state).filter((each) => !granted.has(each) && !isLeftOut(state, each));
+  const nodes = otherVoters(state).filter(
+    (each) => !granted.has(each) && !own.running.includes(each) && !isLeftOut(state, each),
+  );
   const reason = own.copy?.isSeed === false ? 'copy' : 'founding';
   return nodes.length === 0 ? null : { id, reason, nodes };
 }

@@ -85,6 +85,25 @@ export function networkOperator<C, S>(
     });
 }
 
+/**
+ * Encodes messages without their `clusterId`, which not every member can decode. The transport
+ * carries the id in its handshake or envelope instead, where such a member ignores it.
+ */
+export function withoutClusterId<C>(codec: Codec<Message<C>>): Codec<Message<C>> {
+  return {
+    encode: (message) => {
+      if (message.clusterId === undefined) return codec.encode(message);
+      return codec.encode({ ...message, clusterId: undefined } as unknown as Message<C>);
+    },
+    decode: (bytes) => codec.decode(bytes),
+  };
+}
+
+/** Adds the id from a handshake or an envelope to a message that was just decoded. */
+export function withClusterId<C>(message: Message<C>, clusterId: number | undefined): Message<C> {
+  return clusterId === undefined ? message : Object.assign(message, { clusterId });
+}
+
 /** What happens to connections and frames, for logs and metrics. */
 export type NetworkEvent =
   /** This node dialled a peer, and the handshake succeeded. */

@@ -284,6 +284,15 @@ describe('a copied storage', () => {
     expect(waiting(cluster, 'b')).toEqual({ id: 'b', reason: 'copy', nodes: ['a'] });
   });
 
+  it('does not name a voter that runs, and has a longer log', () => {
+    const cluster = running();
+    const copy = copyOf(cluster, 'b');
+    commit(cluster, 'a', 'y');
+    cluster.start('b', copy);
+    for (const id of ['c', 'b', 'b', 'b']) cluster.campaign(id, 'b', 'c');
+    expect(waiting(cluster, 'b')?.nodes).toEqual(['a']);
+  });
+
   it('votes with all others for the best log, and then follows as a voter', () => {
     const cluster = outdated();
     cluster.crash('a');

@@ -32,6 +32,8 @@ export interface ClusterOptions {
   readonly ids: string;
   /** The first voters. The other nodes wait until a leader adds them. Default: all. */
   readonly voters?: string | undefined;
+  /** All disks have the entry of a first leader already. Default false. */
+  readonly hasBegun?: boolean;
   readonly priorities?: Readonly<Record<string, core.Priority>> | undefined;
   readonly largeBytes?: number | undefined;
   /** Replaces a random number of a node's clock. */
@@ -102,7 +104,7 @@ export class Cluster {
   start(id: string): void {
     const { product, options, time: scheduler } = this;
     const { seed, ids, voters = ids, priorities, jitter } = options;
-    const disk = this.disks.get(id) ?? new product.MemoryDisk();
+    const disk = this.disks.get(id) ?? this.newDisk(voters);
     this.disks.set(id, disk);
     const store = product.memoryStore(disk, { writeMs: () => this.speed.writeMs, scheduler });
     const config: core.RaftConfig<Command> = {
@@ -130,6 +132,23 @@ export class Cluster {
       error: (error: unknown) => this.errors.push(error),
     });
     this.members.set(id, { node, request$, running });
+  }
+
+  private newDisk(voters: string): MemoryDisk<Command> {
+    const { product, options } = this;
+    const disk = new product.MemoryDisk<Command>();
+    if (!options.hasBegun) return disk;
+    const config = { voters: Array.from(voters), newVoters: [], nonVoters: [] };
+    const entries = {
+      prevPosition: { term: 0, index: 0 },
+      length: 2,
+      terms: [{ index: 2, term: 1 }],
+      configs: [{ index: 1, config }],
+      commands: null,
+    };
+    const hardState = { currentTerm: 1, votedFor: null };
+    disk.write({ type: 'persist', sequence: 1, hardState, entries, snapshot: null });
+    return disk;
   }
 
   private sizeOf(command: Command | undefined): number {

@@ -1,4 +1,7 @@
-/** A fast cluster emits the same actions at the same frames of virtual time as on the baseline. */
+/**
+ * After its first election, a fast cluster emits the same actions at the same frames of virtual
+ * time as on the baseline.
+ */
 import { describe, expect, it } from 'vitest';
 import { Random } from '../../adapters/testing/simulation/faults.js';
 import type { Action } from '../../lib/index.js';
@@ -87,6 +90,7 @@ function run(product: Product, ids: string, row: Row, runSeed: number): Emitted[
     ...options,
     seed: runSeed,
     ids,
+    hasBegun: true,
     onAction: (id, action) => emitted.push({ frame: now(), id, action }),
   });
   now = () => cluster.time.now();

@@ -4,7 +4,7 @@ import type { NetworkAction } from '../../../lib/action.js';
 import type { NetworkInput } from '../../../lib/input.js';
 import { messageCodec } from '../../codec/messages.js';
 import type { Reports } from '../lasting-faults.js';
-import { networkOperator } from '../network.js';
+import { networkOperator, withoutClusterId } from '../network.js';
 import { listen } from './incoming.js';
 import type { ChannelSettings } from './options.js';
 import { PacedSender } from './pacing.js';
@@ -26,7 +26,7 @@ export function networkOnChannels<C, S>(
   { onEvent, onUnsendable }: Reports,
 ): ChannelNetwork<C, S> {
   const { commands, maxFrameBytes } = settings;
-  const codec = messageCodec(commands);
+  const codec = withoutClusterId(messageCodec(commands));
   const streams = new ChannelStreams();
   const network = networkOperator<C, S>({ codec, maxFrameBytes, onEvent }, (report) => {
     const sender = new PacedSender(settings, report, codec);
@@ -34,6 +34,7 @@ export function networkOnChannels<C, S>(
     const detach = streams.attach(sender);
     return {
       send: (to, bytes, message) => {
+        sender.clusterId = message.clusterId;
         twins.onSent(message);
         sender.sendMessage(to, bytes, message);
       },

@@ -20,7 +20,11 @@ export interface Envelope {
   readonly cluster: string;
   readonly from: NodeId;
   readonly to: readonly NodeId[];
+  /** The sender's `clusterId` plus `clusterIdOffset`. A lower number is not used. */
+  readonly voters?: number;
 }
+
+export const clusterIdOffset = 2 ** 52;
 
 /** `ask` is a number that the receiver returns in an `answer`, when it has read the frame. */
 export type Content =
@@ -70,7 +74,6 @@ const envelope = {
   cluster: v.pipe(v.string(), v.maxLength(maxNameLength)),
   from: nodeId,
   to: v.pipe(v.array(nodeId), v.maxLength(maxReceivers)),
-  // Older nodes may send it. It is not used.
   voters: v.exactOptional(natural),
 };
 const frameSchema = v.variant('type', [

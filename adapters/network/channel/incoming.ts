@@ -6,8 +6,9 @@ import { unpackSnapshot } from '../../codec/entries.js';
 import { messageCodec } from '../../codec/messages.js';
 import { errorMessage } from '../../errors.js';
 import type { DropCause, NetworkEvent } from '../network.js';
+import { withClusterId } from '../network.js';
 import type { Content, Envelope } from './frames.js';
-import { frameOf, validateFrame } from './frames.js';
+import { clusterIdOffset, frameOf, validateFrame } from './frames.js';
 import type { Channel, ChannelSettings, PeerChannel } from './options.js';
 import type { ChannelSender } from './outgoing.js';
 import { partBytes, PartReader } from './parts.js';
@@ -80,7 +81,7 @@ function partReader<C, S>(
   const maxBytes = maxSnapshotBytes + 2 * (maxFrameBytes + partBytes.maximum);
   const reader = new PartReader(maxBytes);
   return (part) => {
-    const { rxraft, cluster, from, to, length, offset } = part;
+    const { rxraft, cluster, from, to, voters = 0, length, offset } = part;
     if (length > maxBytes) {
       if (offset === 0)
         report({ type: 'dropped', from, reason: 'tooLarge', cause: `${length} bytes` });
@@ -89,7 +90,7 @@ function partReader<C, S>(
     try {
       // A part within a part is malformed.
       return (reader.read(part) as readonly Content[]).map((content) =>
-        content.type === 'part' ? null : { ...content, rxraft, cluster, from, to },
+        content.type === 'part' ? null : { ...content, rxraft, cluster, from, to, voters },
       );
     } catch (error) {
       report({ type: 'dropped', from, reason: 'malformed', cause: errorMessage(error) });
@@ -118,7 +119,7 @@ function frameReader<C, S>(
   const codec = messageCodec(commands);
 
   const inputOf = (frame: Envelope & Payload): NetworkInput<C, S> | Drop => {
-    const { from, bytes } = frame;
+    const { from, bytes, voters = 0 } = frame;
     const limit = frame.type === 'message' ? maxFrameBytes : maxSnapshotBytes;
     if (bytes.length > limit) return { reason: 'tooLarge', cause: `${bytes.length} bytes` };
     try {
@@ -126,7 +127,8 @@ function frameReader<C, S>(
         const snapshot = unpackSnapshot(bytes, snapshots);
         return { type: 'snapshotReceived', from, term: frame.term, snapshot };
       }
-      const message = codec.decode(bytes);
+      const clusterId = voters >= clusterIdOffset ? voters - clusterIdOffset : undefined;
+      const message = withClusterId(codec.decode(bytes), clusterId);
       if (message.from === from) return { type: 'received', message };
       return { reason: 'foreignSender', cause: `the sender is ${message.from}` };
     } catch (error) {

@@ -18,12 +18,14 @@ import {
 import type { NodeId } from '../../../lib/position.js';
 import type { NetworkEvent, UnsentReason } from '../network.js';
 import type { Content, Envelope } from './frames.js';
-import { frameVersion } from './frames.js';
+import { clusterIdOffset, frameVersion } from './frames.js';
 import type { Channel, ChannelSettings, PeerChannel } from './options.js';
 
 export class ChannelSender {
   /** Emits the peer whenever a part from it or to it has arrived. */
   readonly progress$ = new Subject<NodeId>();
+  /** That of the latest message. */
+  clusterId: number | undefined;
   /** The channel to all nodes. */
   private shared: PeerChannel | null = null;
   private readonly channels = new Map<NodeId, PeerChannel>();
@@ -125,7 +127,13 @@ export class ChannelSender {
   /** Returns false if the channel is closed. */
   post(channel: Channel, to: readonly NodeId[], content: Content): boolean {
     const { cluster, id } = this.settings;
-    const envelope: Envelope = { rxraft: frameVersion, cluster, from: id, to };
+    const envelope: Envelope = {
+      rxraft: frameVersion,
+      cluster,
+      from: id,
+      to,
+      ...(this.clusterId !== undefined && { voters: this.clusterId + clusterIdOffset }),
+    };
     try {
       channel.postMessage({ ...envelope, ...content });
       return true;

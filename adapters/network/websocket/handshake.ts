@@ -3,7 +3,7 @@
  * which cluster, and for what use. Control frames are text, messages and snapshot chunks are
  * binary.
  *
- *     dials      ["rxraft", 2, cluster, from, to, use, token, voters, lineage?, run?]
+ *     dials      ["rxraft", 2, cluster, from, to, use, token, voters, lineage?, run?, clusterId?]
  *     accepts    ["rxraft", 2, cluster, id]
  *     rejects    ["refused", reason], and closes
  *
@@ -41,6 +41,8 @@ export interface Hello {
   readonly voters: string;
   readonly lineage?: Lineage | undefined;
   readonly run?: Run | undefined;
+  /** That of each message on this connection. */
+  readonly clusterId?: number | undefined;
 }
 
 export const maxControlFrameBytes = 4096;
@@ -95,8 +97,9 @@ export function announcedAddress(url = ''): string | undefined {
 }
 
 export function encodeHello(hello: Hello): string {
-  const { cluster, from, to, use, token, voters, lineage, run } = hello;
-  const more = run ? [lineage ?? null, run] : lineage ? [lineage] : [];
+  const { cluster, from, to, use, token, voters, lineage, run, clusterId } = hello;
+  const more = [lineage, run, clusterId];
+  while (more.length > 0 && more.at(-1) === undefined) more.pop();
   return JSON.stringify([name, protocolVersion, cluster, from, to, use, token, voters, ...more]);
 }
 
@@ -105,7 +108,7 @@ export function decodeHello(frame: Uint8Array, isBinary: boolean): Hello | Hands
   if (versionOf(json) < protocolVersion) return 'version';
   const parsed = v.safeParse(helloSchema, json);
   if (!parsed.success) return 'malformed';
-  const [, , cluster, from, to, use, token, voters, lineage, run] = parsed.output;
+  const [, , cluster, from, to, use, token, voters, lineage, run, clusterId] = parsed.output;
   return {
     cluster,
     from,
@@ -115,6 +118,7 @@ export function decodeHello(frame: Uint8Array, isBinary: boolean): Hello | Hands
     voters,
     ...(v.is(lineageSchema, lineage) && { lineage }),
     ...(v.is(runSchema, run) && { run }),
+    ...(v.is(natural, clusterId) && { clusterId }),
   };
 }
 

@@ -21,6 +21,7 @@ import { messageCodec } from '../../codec/messages.js';
 import { DecodeError } from '../../codec/message-pack.js';
 import { errorMessage } from '../../errors.js';
 import type { DropCause, HandshakeFault } from '../network.js';
+import { withClusterId } from '../network.js';
 import type { Connection } from './arrival.js';
 import { arrivalOf } from './arrival.js';
 import { pulse } from './connection.js';
@@ -117,7 +118,7 @@ interface Shared<S> {
 /** Everything that arrives after the handshake. */
 function inputsOf<C, S>(
   { socket, request }: Connection,
-  { from, use }: Hello,
+  { from, use, clusterId }: Hello,
   caller: Caller,
   { newest, receiver }: Shared<S>,
   settings: Settings<C, S>,
@@ -132,7 +133,7 @@ function inputsOf<C, S>(
       report({ type: 'dropped', from, reason, cause });
     const onFrame =
       use === 'messages'
-        ? messageReader(from, drop, socket, settings, subscriber)
+        ? messageReader({ from, clusterId }, drop, socket, settings, subscriber)
         : snapshotReader(from, drop, socket, new SnapshotConnection(receiver), subscriber);
     subscriber.add(() => {
       if (newest.get(key)?.socket === socket) newest.delete(key);
@@ -158,7 +159,7 @@ type Drop = (reason: DropCause, cause: string) => void;
 type OnFrame = (frame: Frame) => void;
 
 function messageReader<C, S>(
-  from: NodeId,
+  { from, clusterId }: Pick<Hello, 'from' | 'clusterId'>,
   drop: Drop,
   socket: OpenedSocket,
   settings: Settings<C, S>,
@@ -171,7 +172,7 @@ function messageReader<C, S>(
     if (frame.length > settings.maxFrameBytes) return drop('tooLarge', `${frame.length} bytes`);
     let message: Message<C>;
     try {
-      message = codec.decode(frame);
+      message = withClusterId(codec.decode(frame), clusterId);
     } catch (error) {
       return drop('malformed', errorMessage(error));
     }

@@ -37,6 +37,7 @@ export function dial(
   address: string,
   use: Use,
   settings: LinkSettings,
+  clusterId?: number,
 ): Observable<WebSocket> {
   const { cluster, id, token, tls, voters, run, handshakeTimeoutMs, scheduler } = settings;
   const hello = { cluster, from: id, to, use, token, voters, lineage: settings.lineage?.own() };
@@ -59,7 +60,7 @@ export function dial(
       // A distant peer has taken up to three round trips by now.
       limit.unsubscribe();
       limit = startLimit();
-      socket.send(encodeHello({ ...hello, run: run?.describe() }));
+      socket.send(encodeHello({ ...hello, run: run?.describe(), clusterId }));
     });
     socket.once('message', (data, isBinary) => {
       limit.unsubscribe();
@@ -101,7 +102,12 @@ export interface PeerLink {
  * Dials at once. After a loss, dials again after a delay, when there is a message to send, at the
  * address that the peer has by then. Host names are resolved for each attempt.
  */
-export function peerLink(to: NodeId, first: string, settings: LinkSettings): PeerLink {
+export function peerLink(
+  to: NodeId,
+  first: string,
+  settings: LinkSettings,
+  clusterId?: number,
+): PeerLink {
   const { peers, report, scheduler } = settings;
   let address = first;
   const wanted$ = new Subject<true>();
@@ -119,7 +125,7 @@ export function peerLink(to: NodeId, first: string, settings: LinkSettings): Pee
   const dialled$ = defer(() => {
     isDialling = true;
     address = peers(to) ?? address;
-    return dial(to, address, 'messages', settings);
+    return dial(to, address, 'messages', settings, clusterId);
   });
   const onLost = (error: unknown, failures: number): Observable<unknown> => {
     isDialling = isWanted = false;

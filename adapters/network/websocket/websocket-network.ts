@@ -17,7 +17,7 @@ import { encodedSnapshots } from '../../codec/snapshot-store.js';
 import type { Codec } from '../../codec/values.js';
 import type { Reports } from '../lasting-faults.js';
 import { withWarnings } from '../lasting-faults.js';
-import { networkOperator } from '../network.js';
+import { networkOperator, withoutClusterId } from '../network.js';
 import { runsTwice } from '../runs.js';
 import { Group, joinServer, serverOfSockets } from './group.js';
 import { acceptor } from './incoming.js';
@@ -83,7 +83,7 @@ function networkOnSockets<C, S>(
   { onEvent, onUnsendable }: Reports,
 ): OperatorFunction<NetworkAction<C, S>, NetworkInput<C, S>> {
   const { commands, maxFrameBytes } = defaulted;
-  const codec = socketCodec(commands);
+  const codec = withoutClusterId(socketCodec(commands));
   return networkOperator({ codec, maxFrameBytes, onEvent }, (report) => {
     const end$ = new Subject<never>();
     const end = (): void => end$.error(runsTwice(defaulted.id));
@@ -116,9 +116,14 @@ function snapshotStoreOf<S>(given: Codec<S> | SnapshotStore<S>): SnapshotStore<S
   return isCodec ? encodedSnapshots(given) : (given as SnapshotStore<S>);
 }
 
-/** One connection per peer, which is replaced when the peer's address changes. */
+/** One connection per peer, which is replaced when its address or this node's cluster changes. */
 function peerLinks<C, S>(settings: Settings<C, S>): Pick<Transport<C, S>, 'send' | 'close'> {
   const links = new Map<NodeId, PeerLink>();
+  let clusterId: number | undefined;
+  const closeLinks = (): void => {
+    for (const link of links.values()) link.close();
+    links.clear();
+  };
   const linkTo = (to: NodeId): PeerLink | 'unknownPeer' | 'toSelf' => {
     if (to === settings.id) return 'toSelf';
     const address = settings.peers(to);
@@ -130,7 +135,7 @@ function peerLinks<C, S>(settings: Settings<C, S>): Pick<Transport<C, S>, 'send'
     known?.close();
     links.delete(to);
     if (address === undefined) return 'unknownPeer';
-    const link = peerLink(to, address, settings);
+    const link = peerLink(to, address, settings, clusterId);
     links.set(to, link);
     return link;
   };
@@ -139,7 +144,9 @@ function peerLinks<C, S>(settings: Settings<C, S>): Pick<Transport<C, S>, 'send'
     if (typeof link === 'object') link.connect();
   });
   return {
-    send: (to, bytes) => {
+    send: (to, bytes, message) => {
+      if (message.clusterId !== clusterId) closeLinks();
+      ({ clusterId } = message);
       for (const each of to) {
         const link = linkTo(each);
         if (typeof link === 'object') link.send(bytes);
@@ -148,7 +155,7 @@ function peerLinks<C, S>(settings: Settings<C, S>): Pick<Transport<C, S>, 'send'
     },
     close: () => {
       connecting.unsubscribe();
-      for (const link of links.values()) link.close();
+      closeLinks();
     },
   };
 }
