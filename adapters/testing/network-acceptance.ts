@@ -309,11 +309,9 @@ class Harness<C, S> {
     } as const;
     return [
       { type: 'preVoteCall', from, term, round: 5, lastPosition: position },
-      { type: 'preVoteReply', from, term, round: 5 },
-      { type: 'preVoteReply', from, term, round: 6, isCopy: true },
-      { type: 'requestVoteReply', from, term, voteGranted: true, isCopy: true },
+      { type: 'preVoteReply', from, term, round: 5, isCopy: true },
       { type: 'requestVoteCall', from, term, isTransfer: true, lastPosition: position },
-      { type: 'requestVoteReply', from, term, voteGranted: true },
+      { type: 'requestVoteReply', from, term, voteGranted: true, isCopy: true },
       { type: 'removalNotice', from, term, position },
       { type: 'exclusionNotice', from, term, reason: 'emptied', voters, lastPosition: position },
       { type: 'timeoutNow', from, term },

@@ -211,5 +211,5 @@ it.each<[string, () => Promise<() => Observable<PeerChannel>>]>([
   first.running.unsubscribe();
   await restarted.reachesB();
   expect(errors).toEqual([expect.any(ConfigError)]);
-  expect(String(errors[0])).toMatch(/id: a already runs .* new id .* learner.* stop the other one/);
+  expect(String(errors[0])).toMatch(/id: a already runs .* new id .* members.* stop the other one/);
 });
