@@ -8,8 +8,7 @@
  */
 import { isVoter } from './cluster-config.js';
 import { ConfigError, neverPriority } from './config.js';
-import { isLeaderAlive } from './election.js';
-import { hasBegun, isBlank, joiningVote } from './own-data.js';
+import { hasBegun, isBlank, joiningVote } from './stages.js';
 import type { ExclusionNotice, Message } from './message.js';
 import type { NodeId } from './position.js';
 import { hasQuorum } from './quorum.js';
@@ -72,7 +71,8 @@ export function isOfOtherCluster<C, S>(state: State<C, S>, message: Message<C>):
   }
   state.drop(from, 'otherCluster');
   if (message.type === 'appendEntriesCall') {
-    const isLeaderless = !isLeaderAlive(state) && state.timeoutsWithoutLeader >= leaderlessTimeouts;
+    const hasLeader = state.leaderAlive || state.role === 'leader';
+    const isLeaderless = !hasLeader && state.timeoutsWithoutLeader >= leaderlessTimeouts;
     if (isLeaderless || !hasBegun(state) || isSoleVoter(state)) {
       throw otherCluster(state, `${from} leads another cluster`);
     }

@@ -36,6 +36,7 @@ import type {
   RequestVoteReply,
 } from './message.js';
 import type { LogIndex, LogPosition, NodeId, Term } from './position.js';
+import { hasBegun, isBlank, joiningVote } from './stages.js';
 import type { State } from './state.js';
 
 /** Plain data, because a `Recorder` writes it as JSON. */
@@ -68,12 +69,6 @@ interface Copy {
   isAdmitted: boolean;
 }
 
-/**
- * A joining node saves this as its vote in each term. So every storage keeps the mark together with
- * the log, and the node has no vote to give.
- */
-export const joiningVote = '(new)';
-
 /** A node reports what it waits for after this many election timeouts. */
 const waitingTimeouts = 3;
 
@@ -86,16 +81,6 @@ export function copyOf<C, S>(state: State<C, S>, isCopy = false): Copy | null {
 
 function otherVoters<C, S>({ id, log }: State<C, S>): NodeId[] {
   return uniqueNodes({ ...log.latestConfig, nonVoters: [] }).filter((each) => each !== id);
-}
-
-/** True if the log has an entry of a leader. */
-export function hasBegun<C, S>(state: State<C, S>): boolean {
-  return state.log.lastTerm > 0;
-}
-
-/** True if the node has a storage that has seen neither a candidate nor a leader. */
-export function isBlank<C, S>(state: State<C, S>): boolean {
-  return state.currentTerm === 0 && state.votedFor === null && state.own.isStored;
 }
 
 /** Rules 2 and 4. */

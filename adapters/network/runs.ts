@@ -8,6 +8,14 @@ export function newRunId(): number {
   return 2 ** 52 + (high >>> 12) * 2 ** 32 + low;
 }
 
+/** What the hello of a WebSocket says about the run that dials. */
+export interface Run {
+  readonly id: number;
+  /** By the clock of its machine. */
+  readonly startedAt: number;
+  readonly ageMs: number;
+}
+
 /** Ends the run that must give way. */
 export function runsTwice(id: NodeId): ConfigError {
   const text =

@@ -76,7 +76,7 @@ import {
 } from '../../lib/entries.js';
 import type { Input } from '../../lib/input.js';
 import type { Message } from '../../lib/message.js';
-import { joiningVote } from '../../lib/own-data.js';
+import { joiningVote } from '../../lib/stages.js';
 import type { LogIndex, NodeId, Term } from '../../lib/position.js';
 import { hasInputShape } from '../../lib/shapes.js';
 import { origin } from '../../lib/position.js';

@@ -158,3 +158,19 @@ it('a node of the baseline founds a cluster together with two of today', async (
   const count = await countDuring(workload.connect(addresses), (moreWrites) => moreWrites());
   await expectCount(workload, addresses, count);
 });
+
+it('each node of a customReplica rejoins on an empty folder, one after the other', async () => {
+  const custom = current.runs('marble-tests/releases/counter-custom.mjs');
+  const { nodes, addresses } = await nodesOf('a', 'b', 'c');
+  await Promise.all(nodes.map((node) => node.start(custom)));
+  const count = await countDuring(workload.connect(addresses), async (moreWrites) => {
+    for (const node of nodes) {
+      await node.stop('SIGKILL');
+      await moreWrites(3);
+      node.folder = temporaryFolder();
+      await node.start(custom);
+    }
+    await moreWrites(3);
+  });
+  await expectCount(workload, addresses, count);
+});

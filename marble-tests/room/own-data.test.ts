@@ -16,7 +16,7 @@ import { hardStateOf, identify, randomId } from '../../adapters/room/identity.js
 import type { Room, RoomStore } from '../../adapters/room/room.js';
 import { ConfigError, room } from '../../adapters/room/room.js';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import { joiningVote } from '../../lib/own-data.js';
+import { joiningVote } from '../../lib/stages.js';
 import { ofType } from '../../lib/selectors.js';
 import { outcomeOf, pass, settle } from '../stepped-time.js';
 import { story, sums } from './group.js';

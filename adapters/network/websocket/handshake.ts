@@ -20,7 +20,7 @@ import type { HandshakeFault, Lineage } from '../network.js';
 import { maxNameLength } from '../network.js';
 import { peerPath } from './connection.js';
 import type { LinkSettings } from './options.js';
-import type { Run } from './twins.js';
+import type { Run } from '../runs.js';
 
 /**
  * The hello carries the sender's newest version, and the welcome the lower of the two nodes'. So

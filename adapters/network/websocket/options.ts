@@ -11,7 +11,7 @@ import type { Codec } from '../../codec/values.js';
 import type { SnapshotStore } from '../../codec/snapshot-store.js';
 import type { LineageCheck, NetworkEvent } from '../network.js';
 import { checkNetworkSettings } from '../network.js';
-import type { Run } from './twins.js';
+import type { Run } from '../runs.js';
 
 /** The used part of a WebSocket of `ws`, so that callers do not need its types. */
 export interface OpenedSocket extends Pick<EventEmitter, 'off' | 'on' | 'once'> {

@@ -9,15 +9,8 @@ import type { SchedulerLike } from 'rxjs';
 import { map, Observable, of, raceWith, take, timer } from 'rxjs';
 import type { WebSocket } from 'ws';
 import { wallClockOf } from '../../clock/turn-scheduler.js';
+import type { Run } from '../runs.js';
 import { newRunId } from '../runs.js';
-
-/** What a hello says about the run that dials. */
-export interface Run {
-  readonly id: number;
-  /** By the clock of its machine. */
-  readonly startedAt: number;
-  readonly ageMs: number;
-}
 
 /** A connection after its hello. */
 export interface Caller {

@@ -20,7 +20,7 @@ import type { Recovered } from '../../../lib/config.js';
 import { ConfigError, neverPriority } from '../../../lib/config.js';
 import type { NetworkInput } from '../../../lib/input.js';
 import type { AppendEntriesReply, Message } from '../../../lib/message.js';
-import { joiningVote } from '../../../lib/own-data.js';
+import { joiningVote } from '../../../lib/stages.js';
 import type { LogIndex, NodeId } from '../../../lib/position.js';
 import { firstInlinePiece } from '../../codec/snapshot-store.js';
 import type { Batch } from '../operators/unloading.js';

@@ -12,7 +12,7 @@ import {
   toDemoted,
   toJointConsensus,
 } from '../../../lib/index.js';
-import { joiningVote } from '../../../lib/own-data.js';
+import { joiningVote } from '../../../lib/stages.js';
 import type { Clients, SimulatedMember } from './clients.js';
 import { Disk } from './disk.js';
 import { Random } from './faults.js';
