@@ -298,10 +298,11 @@ describe('the standalone relay', () => {
       await page.evaluate(`${joined}.then((counter) => void (window.counter = counter))`);
       return page;
     };
-    const pages = [await join('a'), await join('b')];
+    const pages = [await join('a'), await join('b'), await join('c')];
     const dispatch = () => Promise.any(pages.map((page) => page.evaluate('counter.dispatch(7)')));
     await expect.poll(dispatch).toBeGreaterThanOrEqual(7);
-    const late = await join('c');
-    await expect.poll(() => late.evaluate('counter.state')).toBeGreaterThanOrEqual(7);
+    for (const page of pages) {
+      await expect.poll(() => page.evaluate('counter.state')).toBeGreaterThanOrEqual(7);
+    }
   });
 });
