@@ -165,8 +165,9 @@ export function otherCluster<C, S>({ id, log, own }: State<C, S>, other: string)
   const steps = own.rejoins
     ? 'with initialVoters: [], and call changeVoters'
     : 'without initialVoters, and make it a learner';
+  const voters = listOf(log.latestConfig.voters);
   const text =
-    `${id} belongs to a cluster with the voters ${listOf(log.latestConfig.voters)}, but ${other}. ` +
+    `${id} belongs to a cluster with the voters ${voters}, but ${other}. ` +
     'The two began apart, with other initialVoters, or from other seeds. For a new cluster, ' +
     'give all nodes the same list or seed, and empty storages. To add a node to a cluster that ' +
     `has data, start that node on an empty storage ${steps}`;
