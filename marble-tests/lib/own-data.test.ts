@@ -97,6 +97,18 @@ describe('a new cluster', () => {
     expect([leaders(cluster), cluster.node('a').currentTerm]).toEqual([['a'], 1]);
   });
 
+  it('takes a repeated vote for no sign of a slow link', () => {
+    const cluster = stored();
+    for (const voter of ['b', 'c']) cluster.campaign('a', voter);
+    for (let count = 0; count < 5; count += 1) {
+      timeOut(cluster, 'a');
+      cluster.settle('a', 'c');
+    }
+    expect(cluster.actions('a', 'setElectionTimeout').filter(({ patience }) => patience)).toEqual(
+      [],
+    );
+  });
+
   it('tries again after a split vote', () => {
     const cluster = stored();
     for (const id of ['a', 'b']) timeOut(cluster, id);

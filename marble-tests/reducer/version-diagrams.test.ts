@@ -135,7 +135,7 @@ describe('a new cluster', () => {
         expectObservable(answer$).toBe('400ms (xy)', { x: 'x2', y: 'x2y2' });
       },
       'begins with version 2 .* c does not answer',
-      'c waits for a and b',
+      'c waits for b',
     ),
   );
 
@@ -171,7 +171,7 @@ describe('a new cluster', () => {
         expectObservable(answer$).toBe('1501ms (xy)', { x: 'x2', y: 'x2y2' });
       },
       'begins with version 2',
-      'c waits for a and b',
+      'c waits for b',
     ),
   );
 
