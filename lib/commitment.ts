@@ -7,6 +7,7 @@ import { onSnapshotDurable } from './compaction.js';
 import { countVotes } from './election.js';
 import { ensure } from './invariant.js';
 import { onConfigCommitted } from './membership.js';
+import { awaitsAdmission } from './own-data.js';
 import { noteWrite } from './patience.js';
 import type { LogIndex } from './position.js';
 import { quorumValue } from './quorum.js';
@@ -68,6 +69,6 @@ export function onPersisted<C, S>(state: State<C, S>, sequence: number, skipped?
   countVotes(state);
   if (state.role === 'leader') advanceCommit(state);
   if (state.role === 'follower' && acknowledgedIndex(state) > state.acknowledgedIndex) {
-    state.acknowledgeDue = true;
+    state.acknowledgeDue ||= !awaitsAdmission(state);
   }
 }

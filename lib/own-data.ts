@@ -169,7 +169,7 @@ export function joinIfBlank<C, S>(state: State<C, S>): void {
 }
 
 /** Rule 3. True if the node takes only entries from the start of the log, or a snapshot. */
-function awaitsAdmission<C, S>(state: State<C, S>): boolean {
+export function awaitsAdmission<C, S>(state: State<C, S>): boolean {
   return isJoining(state) && (state.log.lastIndex === 0 || state.own.copy?.isAdmitted === false);
 }
 

@@ -330,6 +330,17 @@ describe('a copied storage', () => {
     expect(leaders(cluster)).toEqual([]);
   });
 
+  it('acknowledges nothing when it has saved the term of a leader', () => {
+    const cluster = running(3, { rejoins: true });
+    const copy = { ...copyOf(cluster, 'b'), commitIndex: 3 };
+    cluster.elect('c');
+    cluster.start('b', copy);
+    const before = cluster.sent.length;
+    beat(cluster, 'c');
+    const replies = cluster.sent.slice(before).filter(({ from }) => from === 'b');
+    expect(replies).toMatchObject([{ input: { message: { refused: true } } }]);
+  });
+
   it('does not take the vote of the original for its own', () => {
     const cluster = running();
     cluster.start('b', copyOf(cluster, 'b'));

@@ -121,6 +121,13 @@ const removed: readonly [
     'ends if the others have another seed',
   ],
   [
+    'a copy acknowledges its own log after a write',
+    'lib/commitment.ts',
+    '!awaitsAdmission(state)',
+    'true',
+    'acknowledges nothing when it has saved the term of a leader',
+  ],
+  [
     'a voter that was seeded again counts',
     'lib/own-data.ts',
     'const isSeed = hasOnlySeed(state);',
