@@ -55,6 +55,11 @@ export interface HardState {
   readonly clusterId?: number;
   /** Set until a node that started with `isCopy` has caught up. Then the copy is the original. */
   readonly isCopy?: boolean;
+  /**
+   * Each entry of a later term in this log has succeeded on its leader. Without it, a restarted
+   * node skips a logged command that fails, instead of ending.
+   */
+  readonly triedAfter?: Term;
 }
 
 /**
@@ -94,6 +99,8 @@ export interface FirstWrite {
  */
 export interface CommitNotes {
   readonly noteCommitted?: (index: LogIndex) => void;
+  /** What the store offers to `stateMachine`. `raft` passes it on in its `StatusLink`. */
+  readonly forStateMachine?: object;
 }
 
 /**
@@ -174,6 +181,8 @@ export type Refusal =
   | 'overloaded'
   /** The proposal contains no commands. */
   | 'emptyProposal'
+  /** The log is not as the proposal's `trial` has assumed. `stateMachine` then tries it again. */
+  | 'logChanged'
   /** The leader has not committed an entry of its own term yet (thesis §4.1). Try again later. */
   | 'notReady'
   /** Another membership change is not committed yet (§6). Try again later. */

@@ -125,6 +125,7 @@ export function onSnapshotDurable<C, S>(
   if (index < state.log.base.index || (index === skipped && !installed)) return;
   if (!installed) compactKeepingTail(state, due);
   if (installed) state.restoreDue = snapshot;
+  if (installed) state.tried.initialDigest = undefined;
   state.snapshot = snapshot;
   probeLaggingPeers(state);
 }

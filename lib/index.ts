@@ -24,7 +24,14 @@ export {
 export { selectStatus, type PeerStatus, type RaftStatus } from './status.js';
 
 // Inputs, actions and messages.
-export type { ClockInput, Input, StateMachineInput, NetworkInput, StorageInput } from './input.js';
+export type {
+  ClockInput,
+  Input,
+  StateMachineInput,
+  NetworkInput,
+  StorageInput,
+  Trial,
+} from './input.js';
 export type {
   Action,
   ClockAction,

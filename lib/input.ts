@@ -4,7 +4,7 @@
 import type { ClusterConfig } from './cluster-config.js';
 import type { Priority } from './config.js';
 import type { Message } from './message.js';
-import type { LogIndex, NodeId, Term } from './position.js';
+import type { LogIndex, LogPosition, NodeId, Term } from './position.js';
 import type { Snapshot } from './snapshot.js';
 
 export type Input<C = unknown, S = unknown> =
@@ -57,6 +57,13 @@ export type NetworkInput<C = unknown, S = unknown> =
   /** The transfer of a snapshot to a peer has ended, successfully or not. */
   | { readonly type: 'snapshotSent'; readonly to: NodeId };
 
+/** The place in the log at which a state machine has run the commands of a proposal. */
+export interface Trial {
+  readonly position: LogPosition;
+  /** The proposal whose outcome the trial has assumed, if that is not applied yet. */
+  readonly follows?: number;
+}
+
 /** `proposal` and `reads` are numbers chosen by the caller. The answer contains them. */
 export type StateMachineInput<C = unknown, S = unknown> =
   /**
@@ -68,7 +75,18 @@ export type StateMachineInput<C = unknown, S = unknown> =
    * brings index 7 with term 2, and failed if index 7 arrives with another term. If the node stops
    * leading before either happens, the outcome is unknown.
    */
-  | { readonly type: 'proposed'; readonly proposal: number; readonly commands: readonly C[] }
+  | {
+      readonly type: 'proposed';
+      readonly proposal: number;
+      readonly commands: readonly C[];
+      /** The commands have succeeded at this place. The leader refuses them for any other one. */
+      readonly trial?: Trial;
+    }
+  /**
+   * `stateMachine` says at its start that its proposals have a `trial`. A follower ends if its
+   * leader has another digest of the initial state.
+   */
+  | { readonly type: 'trialsBegun'; readonly initialDigest?: number }
   /** Change the members: `toJointConsensus`, `toDemoted`. Answered by `accepted` or `rejected`. */
   | {
       readonly type: 'configProposed';

@@ -34,6 +34,7 @@ import { hasInputShape, hasMessageShape, senderOf } from './shapes.js';
 import { State } from './state.js';
 import { isMoreDue, render, take } from './take.js';
 import { onTransferLeadership } from './transfer.js';
+import { onTrialsBegun } from './tried.js';
 
 /** What this node knows about the entry that was proposed at a position. */
 export type CommitStatus =
@@ -75,10 +76,15 @@ export interface LogView<C> {
   slice(from: LogIndex, to: LogIndex): LogEntries<C>;
 }
 
-/** For `selectStatus`, `roleChanged` has this as `statusLink`. A copy of the action lacks it. */
+/**
+ * For `selectStatus` and `stateMachine`, `roleChanged` has this as `statusLink`. A copy of the
+ * action lacks it.
+ */
 export interface StatusLink<C = unknown, S = unknown> {
   /** Null when the node has ended, so that a kept action does not keep the log in memory. */
   node: Node<C, S> | null;
+  /** See `CommitNotes`. */
+  readonly store?: object | undefined;
 }
 
 const { isSafeInteger } = Number;
@@ -146,6 +152,11 @@ export class Node<C = unknown, S = unknown> {
 
   get votedFor(): NodeId | null {
     return this.state.votedFor;
+  }
+
+  /** See `HardState`. Infinity: no entry is known to have succeeded on its leader. */
+  get triedAfter(): Term {
+    return this.state.tried.after ?? Infinity;
   }
 
   /** The leader of the current term, or null while it is unknown. */
@@ -260,7 +271,13 @@ export class Node<C = unknown, S = unknown> {
         onSnapshotSent(state, input.to);
         return;
       case 'proposed':
-        state.answer(input.proposal, onProposed(state, input.commands));
+        state.answer(
+          input.proposal,
+          onProposed(state, input.commands, input.proposal, input.trial),
+        );
+        return;
+      case 'trialsBegun':
+        onTrialsBegun(state, input.initialDigest);
         return;
       case 'configProposed':
         state.answer(input.proposal, onConfigProposed(state, input.config, input.basedOn));

@@ -68,7 +68,10 @@ export function raft<C = unknown, S = unknown>(
         entries: config.entries ?? emptyEntries(node.log.snapshotPosition),
       };
       let { noteCommitted } = start.entries as CommitNotes;
-      const link: StatusLink<C, S> = { node };
+      const link: StatusLink<C, S> = {
+        node,
+        store: (start.entries as CommitNotes).forStateMachine,
+      };
       let step = Subscription.EMPTY;
       let waiting: Input<C, S>[] = [];
       let isRunning = true;

@@ -8,6 +8,7 @@ import { becomeFollower, followLeader, isSecondLeader } from './election.js';
 import type { LogEntries, TermRun } from './entries.js';
 import { maxEntriesPerMessage } from './config.js';
 import { areWellFormed, lastIndex, lastTerm } from './entries.js';
+import type { Trial } from './input.js';
 import { ensure } from './invariant.js';
 import type { AppendEntriesCall, AppendEntriesReply } from './message.js';
 import {
@@ -22,6 +23,7 @@ import type { LogIndex, LogPosition } from './position.js';
 import { origin } from './position.js';
 import { heartbeat, quorumRound } from './reads.js';
 import type { State } from './state.js';
+import { admitTrial, followTried } from './tried.js';
 
 /** At most this many leaders of older terms get a reply in one turn. */
 const maxStaleLeaders = 64;
@@ -33,11 +35,15 @@ const maxStaleLeaders = 64;
 export function onProposed<C, S>(
   state: State<C, S>,
   commands: readonly C[],
+  proposal = 0,
+  trial?: Trial,
 ): LogPosition | Refusal {
   if (state.role !== 'leader') return 'notLeader';
   if (state.transfer !== null) return 'transferring';
   if (commands.length === 0) return 'emptyProposal';
   if (isOverloaded(state, commands.length)) return 'overloaded';
+  const refusal = admitTrial(state, proposal, trial);
+  if (refusal !== null) return refusal;
   const index = state.log.lastIndex + 1;
   state.log.appendCommands(commands);
   state.callsDue = true;
@@ -62,6 +68,7 @@ export function onAppendEntriesCall<C, S>(state: State<C, S>, call: AppendEntrie
     state.drop(call.from, 'contradiction');
     return;
   }
+  followTried(state, call);
   followLeader(state, call.from, call.term);
   state.leaderRound = Math.max(state.leaderRound, call.round);
   const startsOver = refusesLeader(state, call);

@@ -20,10 +20,14 @@ export function hasInputShape(input: NetworkInput): boolean {
 
 export function hasMessageShape(message: Message): boolean {
   if (!isObject(message) || !isSender(message.from)) return false;
-  if (message.clusterId !== undefined && !isClusterId(message.clusterId)) return false;
+  if (message.clusterId !== undefined && !isNatural(message.clusterId)) return false;
   switch (message.type) {
     case 'appendEntriesCall':
-      return hasEntriesShape(message.entries);
+      return (
+        hasEntriesShape(message.entries) &&
+        (message.triedAfter === undefined || isNatural(message.triedAfter)) &&
+        (message.initialDigest === undefined || isNatural(message.initialDigest))
+      );
     case 'appendEntriesReply':
       return (
         isObject(message.lastPosition) &&
@@ -78,7 +82,7 @@ function isConfig(config: ClusterConfig): boolean {
   );
 }
 
-function isClusterId(value: unknown): boolean {
+function isNatural(value: unknown): boolean {
   return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 

@@ -9,7 +9,7 @@ import { isMap, isRecord, isSet } from './realms.js';
  * what is frozen already, so only new objects cost time. Does not freeze bytes, dates, and what is
  * in immutable collections. Never throws, and returns the value.
  */
-export function freeze<T>(value: T): T {
+export function freeze<T>(value: T, _previous?: unknown): T {
   return freezeEach(value);
 }
 
@@ -17,7 +17,12 @@ export function freeze<T>(value: T): T {
  * Like `freeze`, but throws a TypeError for a value that a snapshot restores as another type: a
  * node that was restored from one would answer differently.
  */
-export function freezeState<T>(state: T): T {
+export function freezeState<T>(state: T, _previous?: unknown): T {
+  return freezeEach(state, validatePrototype);
+}
+
+/** The rule for a replica's entries that no leader has tried. Their outcomes must never change. */
+export function freezeUntried<T>(state: T): T {
   return freezeEach(state, validatePrototype);
 }
 

@@ -50,8 +50,9 @@ export async function kindOfFolder(
     if (await hasReplicaMarks(folder)) return 'replica';
     // A replica writes the files of its snapshots itself.
     const kind = snapshot?.codec ? 'bare' : await kindOfContent(folder, snapshot, entries);
-    // A program on `loop` does not check its replay.
-    return kind === 'bare' && (await readAcknowledged(folder)).marks ? 'custom' : kind;
+    if (kind !== 'bare') return kind;
+    const { marks } = await readAcknowledged(folder);
+    return marks && marks.isBare !== true ? 'custom' : kind;
   } catch {
     // The command reports the damage if it needs that part.
     return 'unknown';

@@ -154,27 +154,26 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
       ...writer.batchOf([{ hardState }], generation),
     ]);
   };
-  return {
-    ...storeOf({
-      recovered: {
-        ...recovered,
-        ...lost.hardState,
-        ...lost.recovered,
-        generation,
-        ...(commitIndex > 0 && { commitIndex }),
-      },
-      where,
-      snapshots: {
-        encode: (data) => copyOfBytes(states.encode(data)),
-        isInLog: (position) => writer.has(position),
-      },
-      write,
-      close,
-      erase,
-      noteCommitted: 'putUnsynced' in backend ? (index) => commits.note(index) : undefined,
-    }),
+  return storeOf({
+    recovered: {
+      ...recovered,
+      ...lost.hardState,
+      ...lost.recovered,
+      generation,
+      ...(commitIndex > 0 && { commitIndex }),
+    },
+    where,
+    snapshots: {
+      encode: (data) => copyOfBytes(states.encode(data)),
+      isInLog: (position) => writer.has(position),
+    },
+    write,
+    close,
+    erase,
+    noteCommitted: 'putUnsynced' in backend ? (index) => commits.note(index) : undefined,
     marks: { saved: savedMarks ?? unsaved, note: (marks) => (unsaved = marks) },
-  };
+    commands: place.commands,
+  });
 }
 
 interface Loss {

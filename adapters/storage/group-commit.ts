@@ -12,6 +12,9 @@ import { errorMessage } from '../errors.js';
 import { shared } from '../shared.js';
 import type { SnapshotEncoding } from './snapshot-encoding.js';
 import { SnapshotEncoder } from './snapshot-encoding.js';
+import type { Codec } from '../codec/values.js';
+import { offerToStateMachine } from './for-state-machine.js';
+import type { ReplayMarkStore } from './replay-marks.js';
 import { requireStartFrom } from './start-check.js';
 import type { Store } from './store.js';
 import { StoreError } from './store.js';
@@ -122,8 +125,10 @@ export function storeOf<C, S, Stored>(options: {
   readonly close: () => Promise<void>;
   readonly erase?: (hardState: HardState) => Promise<void>;
   readonly noteCommitted?: ((index: LogIndex) => void) | undefined;
+  readonly marks: ReplayMarkStore;
+  readonly commands: Codec<C>;
 }): Store<C, S> {
-  const { where, recovered, noteCommitted, erase } = options;
+  const { where, recovered, noteCommitted, erase, marks, commands } = options;
   let checkStart = requireStartFrom(recovered, where);
   const encoder = new SnapshotEncoder(options.snapshots);
   let isKeptOpen = false;
@@ -174,6 +179,10 @@ export function storeOf<C, S, Stored>(options: {
     const value = (index: LogIndex): void => (used ? noteCommitted(index) : undefined);
     Object.defineProperty(recovered.entries, 'noteCommitted', { value });
   }
+  offerToStateMachine(recovered, {
+    commands,
+    marks: { saved: marks.saved, note: (...note) => used && !closed && marks.note(...note) },
+  });
   const erasing = erase && {
     erase: async (hardState: HardState): Promise<void> => {
       // `close` waits for this write, as for any other.
@@ -186,6 +195,7 @@ export function storeOf<C, S, Stored>(options: {
     ...notes,
     ...erasing,
     recovered,
+    marks,
     storage: Object.assign(storage, notes),
     keepOpen: () => void (isKeptOpen = true),
     close: closeOnce,

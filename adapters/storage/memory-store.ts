@@ -16,6 +16,7 @@ import type { HardState, StorageAction } from '../../lib/action.js';
 import type { Recovered } from '../../lib/config.js';
 import type { LogIndex } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
+import { offerToStateMachine } from './for-state-machine.js';
 import { groupCommit } from './group-commit.js';
 import { MutableLog } from './mutable-log.js';
 import type { ReplayMarks } from './replay-marks.js';
@@ -42,6 +43,7 @@ export class MemoryDisk<C = unknown, S = unknown> {
   private readonly held$ = new BehaviorSubject(false);
   /** The newest run, until it starts to write. */
   private newest: symbol | null = null;
+  private lastWriter: symbol | null = null;
   private isInUse = false;
 
   /** From now on no write completes. A crash loses the data of pending writes. */
@@ -81,7 +83,13 @@ export class MemoryDisk<C = unknown, S = unknown> {
   begin(run: symbol): void {
     if (this.newest !== run) throw lockedDisk();
     this.newest = null;
+    this.lastWriter = run;
     this.isInUse = true;
+  }
+
+  /** Whether this run has written last, and no other one has started since. */
+  isRunOf(run: symbol): boolean {
+    return this.lastWriter === run && this.newest === null;
   }
 
   /** The run that wrote has ended. */
@@ -163,6 +171,9 @@ export function memoryStore<C, S>(
     unwritten = [];
     disk.end();
   };
+  offerToStateMachine(recovered, {
+    marks: { saved: disk.marks, note: (marks) => disk.isRunOf(run) && (disk.marks = marks) },
+  });
   return {
     recovered,
     storage: (action$) =>
@@ -186,8 +197,13 @@ export function memoryStore<C, S>(
 }
 
 /** `isCopy` is only for a store that can tell a copy. */
-function savedPartOf({ currentTerm, votedFor, clusterId }: HardState): HardState {
-  return { currentTerm, votedFor, ...(clusterId !== undefined && { clusterId }) };
+function savedPartOf({ currentTerm, votedFor, clusterId, triedAfter }: HardState): HardState {
+  return {
+    currentTerm,
+    votedFor,
+    ...(clusterId !== undefined && { clusterId }),
+    ...(triedAfter !== undefined && { triedAfter }),
+  };
 }
 
 function lockedDisk(): StoreError {

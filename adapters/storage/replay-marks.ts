@@ -16,6 +16,8 @@ export interface ReplayMarks {
   readonly state: Mark | null;
   /** If the reducer has called a clock or a random function: the checksum of its source text. */
   readonly impureSource: number | null;
+  /** A `stateMachine` has left the marks, not a replica. */
+  readonly isBare?: boolean;
   /** A release without marks wrote the log up to this index. */
   readonly unmarked?: LogIndex;
 }

@@ -244,6 +244,11 @@ async function openStore<C, S>(
       // Never lower the saved commit index: a restarted node applies old entries again.
       if (index >= Math.min(commitIndex, last.index)) acknowledged.note({ commitIndex: index });
     },
+    marks: {
+      saved: noted.marks ?? null,
+      note: (marks, isUrgent) => acknowledged.note({ marks }, isUrgent),
+    },
+    commands,
     close: async () => {
       await snapshots.close();
       await log.close();
@@ -263,10 +268,6 @@ async function openStore<C, S>(
       retainAfter: (index) => log.retainAfter(index),
     },
     savePeerLogs: () => acknowledged.note({}),
-    marks: {
-      saved: noted.marks ?? null,
-      note: (marks, isUrgent) => acknowledged.note({ marks }, isUrgent),
-    },
     isOutdated: lostPosition !== null && samePosition(lostPosition, origin),
     setLostPosition: (position) => writeLostPosition(folder, position).catch(fail),
     isCopy: () => isCopy(folder).catch(fail),

@@ -1,0 +1,15 @@
+/** Lets a store reach the `stateMachine` of its node, whatever operators are around either. */
+import type { Recovered } from '../../lib/config.js';
+import type { Codec } from '../codec/values.js';
+import type { ReplayMarkStore } from './replay-marks.js';
+
+export interface ForStateMachine {
+  readonly marks: ReplayMarkStore;
+  /** The codec of the store's entries. */
+  readonly commands?: Codec<unknown>;
+}
+
+/** `raft` gets the offer with `recovered`, and passes it on. It is not enumerable. */
+export function offerToStateMachine({ entries }: Recovered, value: ForStateMachine): void {
+  if (entries !== null) Object.defineProperty(entries, 'forStateMachine', { value });
+}
