@@ -79,7 +79,9 @@ export type WatchEvent<Key, Value> =
  * Requests without a result reject with a RequestError, whose `outcome` is `notApplied` or
  * `unknown`. If a connection is lost, the client asks the next node until the timeout, and a
  * change is made once. The variants with `$` return observables that send a request per
- * subscription. Can be destructured.
+ * subscription. But if a subscription to `put$`, `delete$`, `compareAndSet$` or a `transaction$`
+ * that writes ends before its outcome, the next one takes over that request. So `timeout` with
+ * `retry` writes once. Can be destructured.
  */
 export interface KeyValueClient<Key, Value> {
   /** Resolves when the value is durable on a majority. */

@@ -9,6 +9,7 @@ import { isolated } from '../codec/isolation.js';
 import { textCodec } from '../codec/values.js';
 import { errorMessage, LeaseEnded, NotApplied, OutcomeUnknown } from '../errors.js';
 import { atTheCall } from '../state-machine/at-the-call.js';
+import { oncePerOutcome } from '../state-machine/once-per-outcome.js';
 import type {
   Condition,
   KeyChange,
@@ -16,6 +17,7 @@ import type {
   OperationResult,
   TransactionAnswer,
 } from '../store/index.js';
+import { isReadOnly } from '../store/index.js';
 import type { GetOptions, KeyValueStore, Pair, WatchEvent } from './client-types.js';
 import type { Warn } from './input.js';
 import { bytesOf, isStale, optionsOf, refuse, ttlOf, warnOnce } from './input.js';
@@ -42,14 +44,14 @@ export interface Transport {
 
 /** A request that is not built yet. */
 interface Write<T> {
-  readonly send: () => T;
-  /** Builds it now. Each call of the returned function sends it. */
-  readonly keep: (name: string) => () => T;
+  readonly send: () => Promise<T>;
+  /** Builds it now, and sends it once for each outcome of the Observable. */
+  readonly keep: (name: string) => Observable<T>;
 }
 
 type Prepared<Method extends (...given: never[]) => unknown> = (
   ...given: Parameters<Method>
-) => Write<ReturnType<Method>>;
+) => Write<Awaited<ReturnType<Method>>>;
 
 /** No method is an async function, so that all of them work in marble diagrams. */
 export function storeMethods<Key, Value>(
@@ -107,11 +109,19 @@ export function storeMethods<Key, Value>(
   const prepare = <Asked extends Request, T>(
     build: () => Asked,
     convert: (answer: StoreAnswer, request: Asked) => T,
-  ): Write<Promise<T>> => ({
+  ): Write<T> => ({
     send: () => ask(build, convert),
     keep: (name) => {
       const built = kept(name, build);
-      return () => ask(built, convert);
+      let isRead = false;
+      const inspected = (): Asked => {
+        const request = built();
+        isRead = request.type === 'transaction' && isReadOnly(request.transaction);
+        return request;
+      };
+      const write$ = oncePerOutcome(() => ask(inspected, convert));
+      // The answer to an earlier read would be stale.
+      return defer(() => (isRead ? ask(built, convert) : write$));
     },
   });
   const run = <T>(
@@ -237,15 +247,14 @@ export function storeMethods<Key, Value>(
     transaction: (...given) => transaction(...given).send() as Promise<never>,
     deleteRange: (...given) => observablePromise(deleteRange$(...given), scheduler),
     deleteRange$,
-    put$: (...given) => defer(put(...given).keep('put$')),
+    put$: (...given) => put(...given).keep('put$'),
     get$: (...given) => defer(() => get(...given)),
-    delete$: (...given) => defer(remove(...given).keep('delete$')),
-    compareAndSet$: (...given) => defer(compareAndSet(...given).keep('compareAndSet$')),
+    delete$: (...given) => remove(...given).keep('delete$'),
+    compareAndSet$: (...given) => compareAndSet(...given).keep('compareAndSet$'),
     getEntry$: (...given) => defer(() => getEntry(...given)),
     list$: (...given) => defer(() => list(...given)),
     count$: (...given) => defer(() => count(...given)),
-    transaction$: (...given) =>
-      defer(transaction(...given).keep('transaction$')) as Observable<never>,
+    transaction$: (...given) => transaction(...given).keep('transaction$') as Observable<never>,
     lease$: (options) =>
       defer(() => {
         const ttlMs = ttlOf(optionsOf(options, 'lease$', ofLease).ttlMs);

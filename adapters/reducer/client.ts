@@ -1,12 +1,12 @@
 /** Sends commands to a replicated state from outside of its cluster, for pages and services. */
 import type { Observable } from 'rxjs';
-import { defer } from 'rxjs';
 import { NotApplied, OutcomeUnknown } from '../errors.js';
 import type { RpcClientOptions } from '../rpc/client.js';
 import { webDialer } from '../rpc/connection.js';
 import { failureError, isFailure } from '../rpc/protocol.js';
 import { ClusterClient, encoded } from '../replica/cluster-client.js';
 import { atTheCall } from '../state-machine/at-the-call.js';
+import { oncePerOutcome } from '../state-machine/once-per-outcome.js';
 import { validateRequestId } from '../replica/requests/command-log.js';
 import type { ReplicaCodecs } from './codecs.js';
 import { codecsOf } from './codecs.js';
@@ -41,7 +41,12 @@ export interface Client<Command, Result> {
    * and the command is applied once.
    */
   readonly dispatch: (command: Command, options?: DispatchOptions) => Promise<Result>;
-  /** The same as an observable: each subscription sends the command as it was at the call. */
+  /**
+   * The same as an Observable, which sends the command as it was at the call. Each outcome that it
+   * delivers stands for one command: if a subscription ends before its outcome, as by `timeout`,
+   * the next one takes over that command. Any other subscription sends a new one. To retry after an
+   * `OutcomeUnknown`, give a `requestId`.
+   */
   readonly dispatch$: (command: Command, options?: DispatchOptions) => Observable<Result>;
   /** Ends all pending requests. An open client keeps a Node process alive. */
   readonly close: () => void;
@@ -89,7 +94,7 @@ export function client<Command, Result>(
     dispatch: (command, how) => send(encode(command), how),
     dispatch$: (command, how) => {
       const bytesOf = kept('dispatch$', encode(command));
-      return defer(() => send(bytesOf, how));
+      return oncePerOutcome(() => send(bytesOf, how));
     },
     close: () => void rpc.close(),
   };

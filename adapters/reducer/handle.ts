@@ -1,9 +1,10 @@
 /** The `Replica` that a program holds. */
-import { BehaviorSubject, defer, filter, map, merge } from 'rxjs';
+import { BehaviorSubject, filter, map, merge } from 'rxjs';
 import { converting, promiseOf } from '../clock/virtual-time.js';
 import { NotApplied } from '../errors.js';
 import { encoded } from '../replica/cluster-client.js';
 import { atTheCall } from '../state-machine/at-the-call.js';
+import { oncePerOutcome } from '../state-machine/once-per-outcome.js';
 import type { StartedNode } from '../replica/replica-node.js';
 import type { ReducerMachine } from './machine.js';
 import { validateRequestId } from '../replica/requests/command-log.js';
@@ -77,7 +78,7 @@ export function replicaOn<State, Command, Result>(
     dispatch: (command, how) => send(encode(command), how),
     dispatch$: (command, how) => {
       const bytesOf = kept('dispatch$', encode(command));
-      return defer(() => send(bytesOf, how));
+      return oncePerOutcome(() => send(bytesOf, how));
     },
     read: (selector, how = {}) =>
       promiseOf((receiver) => {

@@ -66,11 +66,17 @@ export interface Replica<State, Command, Result> extends NodeHandle {
    */
   readonly dispatch: (command: Command, options?: DispatchOptions) => Promise<Result>;
   /**
-   * The same as a stream: one command for each subscription. Unsubscribing does not undo it.
-   * Each subscription sends the command as it was at the call. If it has changed since, the node
-   * warns once: to send the current value, write `defer(() => dispatch$(form))`.
+   * The same as an Observable. Each outcome that it delivers stands for one command. Unsubscribing
+   * does not undo a command: if a subscription ends before its outcome, the next subscription to
+   * the same Observable takes over that command. So `timeout` with `retry` applies it once. A
+   * subscription after a result or an error, or beside a running one, sends a new command. To retry
+   * after an `OutcomeUnknown`, give a `requestId`.
    *
-   *     dispatch$        ---(r|)
+   *     first subscription    ^--!
+   *     second subscription       ^-(r|)      r: the result of the first one's command
+   *
+   * It sends the command as it was at the call. If that has changed since, the node warns once: to
+   * send the current value, write `defer(() => dispatch$(form))`, and put `retry` inside `defer`.
    */
   readonly dispatch$: (command: Command, options?: DispatchOptions) => Observable<Result>;
   /** A part of the state, from any node. Rejects with a RequestError; a retry is always safe. */

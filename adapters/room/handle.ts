@@ -29,6 +29,7 @@ import {
 import type { NodeId } from '../../lib/position.js';
 import { observablePromise } from '../clock/virtual-time.js';
 import { NotApplied, NotLeader, OutcomeUnknown } from '../errors.js';
+import { oncePerOutcome } from '../state-machine/once-per-outcome.js';
 import { decodeAbout } from './about.js';
 import type { RunningMember } from './member.js';
 import { beginNewHistory } from './new-history.js';
@@ -113,7 +114,7 @@ export function roomOn<State, Command, Result, About>(
     dispatch$: (command, how) => {
       const run = runs.current;
       const answer$ = run.replica.dispatch$(command, how);
-      return defer(() =>
+      return oncePerOutcome(() =>
         request(run === runs.current ? answer$ : runs.current.replica.dispatch$(command, how)),
       );
     },

@@ -5,6 +5,7 @@ import type { Receiver } from '../clock/virtual-time.js';
 import { promiseOf } from '../clock/virtual-time.js';
 import { AppliedLog } from './applied-log.js';
 import { atTheCall } from './at-the-call.js';
+import { oncePerOutcome } from './once-per-outcome.js';
 import type { StateMachineSettings } from './options.js';
 import { Requests } from './requests.js';
 import type { StateMachine } from './state-machine.js';
@@ -27,7 +28,7 @@ export function stateMachineOf<State, Command, Result, Batch, Data>(
           }),
         reject: (error) => log.whenApplied(() => subscriber.error(error)),
       }),
-    ).pipe(stackSafe());
+    );
   const kept = atTheCall();
   let used = false;
   return {
@@ -47,10 +48,10 @@ export function stateMachineOf<State, Command, Result, Batch, Data>(
     dispatch$: (command) => {
       const { copy } = settings;
       const commandOf = copy ? kept('dispatch$', () => copy(command)) : () => command;
-      return observed((receiver) => requests.dispatch(commandOf(), receiver));
+      return oncePerOutcome(() => observed((receiver) => requests.dispatch(commandOf(), receiver)));
     },
     read: () => promised((receiver) => requests.read(receiver)),
-    read$: () => observed((receiver) => requests.read(receiver)),
+    read$: () => observed<State>((receiver) => requests.read(receiver)).pipe(stackSafe()),
     changeConfig: (config) => promised((receiver) => requests.changeConfig(config, receiver)),
     transferLeadership: (to) => promised((receiver) => requests.transferLeadership(to, receiver)),
     createCluster: (voters) => promised((receiver) => requests.createCluster(voters, receiver)),

@@ -54,11 +54,14 @@ export interface StateMachine<State, Command, Result, Batch = readonly Command[]
    */
   readonly dispatch: (command: Command) => Promise<Result>;
   /**
-   * `dispatch` as a cold Observable: each subscription proposes the command, as it was at the call.
-   * The result follows the `state$` that has the command. Unsubscribing does not undo the command.
-   * It uses no promise, so it runs in a marble diagram. A refusal can come at once, so give `retry`
-   * a `delay` or a `count`. After a `timeout` or an unknown outcome, `retry` can apply the command
-   * a second time.
+   * `dispatch` as a cold Observable, which proposes the command as it was at the call. The result
+   * follows the `state$` that has the command. It uses no promise, so it runs in a marble diagram.
+   *
+   * Each outcome that it delivers stands for one command. Unsubscribing does not undo a command: if
+   * a subscription ends before its outcome, the next subscription to the same Observable takes over
+   * that command. So `timeout` with `retry` applies it once. A subscription after a result or an
+   * error, or beside a running one, proposes a new command, so do not retry an `OutcomeUnknown`. A
+   * refusal can come at once, so give `retry` a `delay` or a `count`.
    *
    *     subscription        -^---!
    *     actions             -----a---      a: apply, with the command

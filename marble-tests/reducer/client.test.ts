@@ -102,6 +102,12 @@ describe('a client', () => {
     expect(await firstValueFrom(cold$)).toBe(101);
   });
 
+  it('gives a command whose subscription has ended to the next one', async () => {
+    const write$ = startNode().dispatch$('x');
+    write$.subscribe().unsubscribe();
+    expect([await firstValueFrom(write$), await firstValueFrom(write$)]).toEqual([1, 2]);
+  });
+
   it.each<[Failure, new (...of: never[]) => Error, string]>([
     [{ type: 'refused', reason: 'failed', text: 'no' }, CommandFailed, 'the reducer threw: no'],
     [{ type: 'refused', reason: 'tooLarge', text: 'too long' }, NotApplied, 'too long'],

@@ -1,5 +1,5 @@
 /** `dispatch$` and `read$`, on three nodes in virtual time. A message takes one frame. */
-import { catchError, concatMap, from, map, merge, mergeMap, of, take } from 'rxjs';
+import { catchError, concatMap, from, map, merge, mergeMap, of, retry, take, timeout } from 'rxjs';
 import { afterEach, expect, it, vi } from 'vitest';
 import { clock } from '../../adapters/clock/clock.js';
 import { NotApplied, NotLeader } from '../../adapters/errors.js';
@@ -44,7 +44,7 @@ function three() {
 }
 
 it(
-  'dispatch$ proposes nothing at the call, and its command once for each subscription',
+  'dispatch$ proposes nothing at the call, and its command anew after each result',
   marbles((m) => {
     const { a } = three();
     const add$ = a.dispatch$({ by: 1 });
@@ -59,6 +59,16 @@ it(
   marbles((m) => {
     const { a } = three();
     m.expect(a.dispatch$({ by: 1 }), '20ms ^!').toBeObservable('-');
+    m.expect(a.state$, '^ 40ms !').toBeObservable('0 19ms --1', numbers);
+  }),
+);
+
+it(
+  'dispatch$ with timeout and retry applies its command once',
+  marbles((m) => {
+    const { a } = three();
+    const add$ = a.dispatch$({ by: 1 }).pipe(timeout(1), retry(5));
+    m.expect(add$, '    20ms ^').toBeObservable('      20ms --(1|)', numbers);
     m.expect(a.state$, '^ 40ms !').toBeObservable('0 19ms --1', numbers);
   }),
 );
