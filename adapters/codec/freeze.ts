@@ -26,6 +26,25 @@ export function freezeUntried<T>(state: T): T {
   return freezeEach(state, validatePrototype);
 }
 
+/** What V8, SpiderMonkey and JavaScriptCore throw for a frozen object, and `freeze` for a Map. */
+const frozenText = /read.?only|not extensible|define (array|prop)|delete prop|be deleted|in place/;
+
+/** Whether this is the error for an attempt to change a frozen value. */
+export function isChangeInPlace(error: unknown): boolean {
+  return frozenText.test(textOfTypeError(error));
+}
+
+/** Whether `freezeState` or `freezeUntried` has thrown this error. */
+export function isStateRefusal(error: unknown): boolean {
+  return textOfTypeError(error).startsWith("a state can't have ");
+}
+
+/** Empty for any other error. It may be of another realm. */
+function textOfTypeError(error: unknown): string {
+  const { name, message } = Object(error) as Partial<Error>;
+  return name === 'TypeError' && typeof message === 'string' ? message : '';
+}
+
 const noPrototype = 'an object without a prototype: use a Map, or {}';
 
 function validatePrototype(value: object): string | null {

@@ -1,5 +1,9 @@
 /** Recognizes plain data of frameworks, and of other realms such as iframes and Jest's sandbox. */
 
+export function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null;
+}
+
 /**
  * Whether an object inherits no data and no class. Its prototype is `Object.prototype` of any
  * realm, null, or an empty object without a prototype, as in Fastify's `request.query`.

@@ -79,7 +79,7 @@ export async function writeSnapshot<S>(
 export function saveAndLoad<State, S>(
   store: SnapshotStore<S>,
 ): { readonly save: (state: State) => Promise<S>; readonly load: (snapshot: S) => Promise<State> } {
-  const functions = inPieces<State, S>(store, () => null);
+  const functions = inPieces<State, S>(store, () => null, false);
   for (const each of [functions.save, functions.load]) {
     Object.defineProperty(each, '$store', { value: store });
   }
@@ -96,10 +96,10 @@ export function storeOfSaveAndLoad<S>(save: unknown, load: unknown): SnapshotSto
 export function inPieces<State, S>(
   store: SnapshotStore<S>,
   immutable: () => ImmutableCollection | null,
+  freezes: boolean,
 ): ReturnType<typeof saveAndLoad<State, S>> {
   const load = async (snapshot: S): Promise<State> => {
-    // Frozen, the state would refuse a change in place on this node only.
-    const decoder = new PiecesDecoder<State>({ immutable: immutable() }, false);
+    const decoder = new PiecesDecoder<State>({ immutable: immutable() }, freezes);
     for await (const piece of store.read(snapshot)) decoder.add(piece);
     return decoder.end();
   };

@@ -224,6 +224,8 @@ export interface StateMachineSettings<State, Command, Result, Batch, Data> {
   readonly scheduler: SchedulerLike | null;
   /** Asked before each entry of a list. True: `state$` emits the entries before it first. */
   readonly isBatchFull?: () => boolean;
+  /** `initialState` and each loaded state are frozen, and the outcome of each command must be. */
+  readonly isFrozen?: boolean;
 }
 
 export const defaultLimits: StateMachineLimits = Object.freeze({

@@ -1,38 +1,24 @@
-/** Converts the state to the data of a snapshot and back, and watches that data for changes. */
-import { filter, take } from 'rxjs';
+/** Converts the state to the data of a snapshot and back. Later commands can't change that data. */
 import { ConfigError } from '../../lib/config.js';
+import { freeze, freezeState, isChangeInPlace } from '../codec/freeze.js';
 import type { ImmutableCollection } from '../codec/immutable.js';
 import { findImmutable, immutableIn } from '../codec/immutable.js';
-import { copyIfBytes, copyToDecode } from '../codec/isolation.js';
+import { copyToDecode } from '../codec/isolation.js';
 import { classWithMethods } from '../codec/lost-class.js';
-import { isPromise, isRecord } from '../codec/realms.js';
+import { isObject, isPromise, isRecord } from '../codec/realms.js';
 import { isSealed, loadableStates } from '../codec/sealed-state.js';
 import { inPieces, isSnapshotFile, storeOfSaveAndLoad } from '../codec/snapshot-store.js';
 import type { SealOf } from '../codec/state-codec.js';
 import { offerSealOf, seal, sealSaved, unseal } from '../codec/state-codec.js';
-import { copyState } from './copy-state.js';
-import { isObject, MutationWatch, sample, whole } from './mutation-watch.js';
+import { errorMessage, ReducerVersionError } from '../errors.js';
+import { detach } from './detach.js';
 import type { StateMachineOptions, StateMachineSettings } from './options.js';
 import type { StateMachine } from './state-machine.js';
 import { observedMachineOf } from './with-applied.js';
 
-const changedInPlace =
-  'rxraft: the reducer seems to change its state in place. A node that starts from a snapshot, ' +
-  'or from the same initialState object, may then get another state. Return a changed copy';
-
-const dataChanged =
-  'rxraft: the data of a snapshot has changed, so a node that starts from it may get another ' +
-  'state. If the reducer changes its state in place, let save and load make deep copies';
-
-const tooLargeToWatch =
-  `rxraft: the state has over ${whole.values} keys and values, so a reducer that changes it in ` +
-  'place may go unnoticed, and give a late node another state. If yours always returns a changed ' +
-  'copy, there is nothing to do';
-
 /**
- * Makes a state machine with the default `save` and `load`, or with those of `saveAndLoad`. A copy
- * takes time, and a constant in it is no longer the same object. So it copies the state only after
- * it has seen a change in place.
+ * With the default `save` and `load`, or with those of `saveAndLoad`, the state is frozen, so a
+ * snapshot needs no copy. Throws a ConfigError.
  */
 export function withSnapshotData<State, Command, Result, Batch, Data>(
   options: Pick<StateMachineOptions<State, Command, Result, Batch, Data>, 'save' | 'load'>,
@@ -44,81 +30,66 @@ export function withSnapshotData<State, Command, Result, Batch, Data>(
   const immutable = (): ImmutableCollection | null =>
     (search ??= { found: immutableIn(initialState) }).found;
   if (options.save && !store) return withOwnData(settings, immutable);
-  const watch = new MutationWatch();
-  /** The newest snapshot has objects of the state itself. */
-  let isShared = false;
-  let hasWarned = false;
-  // Files are for states that are too large to record in one step.
-  let extent = store ? sample : whole;
-  const warnOnce = (): void => {
-    if (watch.hasNoticed && !hasWarned) console.warn(changedInPlace);
-    hasWarned = watch.hasNoticed;
-  };
-  const detached = (state: State): State => {
-    watch.onSnapshot(state, extent);
-    if (extent === whole && watch.isPartial) {
-      console.warn(tooLargeToWatch);
-      extent = sample;
-    }
-    warnOnce();
-    isShared = !watch.needsCopy;
-    return isShared ? state : copyState(state);
-  };
-  const pieces = store && inPieces<State, Data>(store, immutable);
+  try {
+    freezeState(initialState);
+  } catch (error) {
+    throw new ConfigError('initialState', errorMessage(error));
+  }
+  const pieces = store && inPieces<State, Data>(store, immutable, true);
   // The casts match the default of the type parameter: Data is the state.
-  const save: typeof settings.save = (live) => {
-    const state = detached(live);
-    return pieces ? pieces.save(state) : (offerSealOf(state, immutable(), seal) as unknown as Data);
-  };
+  const save: typeof settings.save = (state) =>
+    pieces ? pieces.save(state) : (offerSealOf(state, immutable(), seal) as unknown as Data);
   const load: typeof settings.load = (data) => {
     // A folder may still have the state itself, from the time before `saveAndLoad`.
     const isState = store?.createForDigest !== undefined && !isSnapshotFile(data);
     if (pieces && !isState) return pieces.load(data);
-    return detached(stateOf(opened(data, immutable), initialState) as State);
+    return freeze(stateOf(opened(data, immutable), initialState) as State);
   };
-  const machine = observedMachineOf({ ...settings, save, load });
+  const machine = observedMachineOf({ ...settings, save, load, isFrozen: true });
   const opensSeals = (): boolean => immutable() !== null;
   machine.state$.subscribe((state) => {
     if (isObject(state)) loadableStates.set(state, opensSeals);
-    if (watch.needsCopy) return;
-    watch.onState(state);
-    warnOnce();
-    // The change may have reached that snapshot.
-    if (watch.needsCopy && isShared) machine.takeSnapshot();
   });
   return machine;
 }
 
 /**
- * With the user's `save` and `load`, the state may change in place, but their data must not. They
- * may be those of a codec that reuses its buffer or decodes in place, so bytes are copied.
+ * With the user's `save` and `load`, the state may change in place, and may share objects with
+ * their data. So the snapshot has a copy of the data. What can't be copied is frozen.
  */
 function withOwnData<State, Command, Result, Batch, Data>(
   settings: StateMachineSettings<State, Command, Result, Batch, Data>,
   immutable: () => ImmutableCollection | null,
 ): StateMachine<State, Command, Result, Batch, Data> {
-  const watch = new MutationWatch();
-  const record = (data: unknown): void => watch.onSnapshot(data, sample);
-  const onSaved = (saved: Data | undefined): Data | undefined => {
-    const data = copyIfBytes(saved);
-    record(data);
-    offerSealOf(data, immutable(), sealIfNeeded);
-    return data;
+  let hasFrozen = false;
+  const keep = (part: object): void => {
+    hasFrozen = true;
+    freeze(part);
   };
-  const machine = observedMachineOf<State, Command, Result, Batch, Data>({
+  const onSaved = (saved: Data | undefined): Data | undefined =>
+    offerSealOf(detach(saved, keep), immutable(), sealIfNeeded);
+  return observedMachineOf<State, Command, Result, Batch, Data>({
     ...settings,
-    save: (state) => mapResult(settings.save(state), onSaved),
-    load: (data) => {
-      const saved = opened(data, immutable) as Data;
-      return mapResult(settings.load(copyToDecode(saved)), (state) => (record(data), state));
+    reducer: (state, command, at) => {
+      try {
+        return settings.reducer(state, command, at);
+      } catch (error) {
+        // The command succeeds on a node without this snapshot, so it must not be skipped.
+        throw hasFrozen && isChangeInPlace(error) ? changedSnapshot(error) : error;
+      }
     },
+    save: (state) => mapResult(settings.save(state), onSaved),
+    load: (data) => settings.load(copyToDecode(detach(opened(data, immutable) as Data, keep))),
   });
-  const hasChanged = (): boolean => {
-    watch.compareSome();
-    return watch.hasNoticed;
-  };
-  machine.state$.pipe(filter(hasChanged), take(1)).subscribe(() => console.warn(dataChanged));
-  return machine;
+}
+
+function changedSnapshot(error: unknown): ReducerVersionError {
+  return new ReducerVersionError(
+    1,
+    `the reducer changes an object in place that a snapshot has too (${errorMessage(error)}). ` +
+      'Let save convert instances of classes and immutable collections to plain data, and let ' +
+      'load make new ones',
+  );
 }
 
 /** Adds no microtask to a promise or another thenable. Its user must call only `then`, once. */

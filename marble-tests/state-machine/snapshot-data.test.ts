@@ -1,10 +1,9 @@
 /** The data of a snapshot: what `save` and `load` do by default, and when they fail. */
-import { List, OrderedMap, Range, Record as RecordOf } from 'immutable';
-import { of, Subject } from 'rxjs';
+import { OrderedMap } from 'immutable';
+import { Subject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { stateCodec } from '../../adapters/codec/state-codec.js';
 import { byteCodec, valueCodec } from '../../adapters/codec/values.js';
-import { copyState } from '../../adapters/state-machine/copy-state.js';
 import type { StateMachineOptions } from '../../adapters/state-machine/state-machine.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import { encodedSnapshots, saveAndLoad, StoreError } from '../../adapters/storage/index.js';
@@ -53,8 +52,6 @@ const copying = (state: Sums, by: number) => ({
   result: null,
 });
 
-const unchanged = (state: Sums) => ({ state, result: null });
-
 it('the snapshot of a reducer that copies is the state itself, so its constants stay the same', () => {
   const { machine, apply, restore, snapshots } = run({ reducer: copying, initialState: sums(0) });
   apply(1);
@@ -65,205 +62,60 @@ it('the snapshot of a reducer that copies is the state itself, so its constants 
   expect(machine.state).toBe(received);
 });
 
-describe('a reducer that works in place', () => {
-  it('changes neither a snapshot that was taken, nor one that was restored', () => {
-    const { machine, apply, restore, snapshots } = run({ reducer: inPlace, initialState: sums(0) });
-    apply(1);
-    machine.takeSnapshot();
-    apply(2);
-    const received = sums(10);
-    restore(received);
-    apply(4);
-    expect([snapshots, received, machine.state]).toEqual([[sums(1)], sums(10), sums(14)]);
+describe('with the default save and load', () => {
+  it('initialState and a loaded state are frozen', () => {
+    const { machine, restore } = run({ reducer: copying, initialState: sums(0) });
+    expect(() => inPlace(machine.state, 1)).toThrow('read only');
+    restore(sums(10));
+    expect(() => inPlace(machine.state, 1)).toThrow('read only');
   });
 
-  it('is reported if it does so only once, and its snapshot is taken again', () => {
-    const reducer = (state: Sums, by: number) =>
-      (by === 0.5 ? inPlace : by === 0 ? unchanged : copying)(state, by);
-    const { machine, apply, snapshots } = run({ reducer, initialState: sums(0) });
-    for (let count = 0; count < 70; count += 1) apply(1);
-    machine.takeSnapshot();
-    for (const by of [0, 0, 0.5, 0.5]) apply(by);
-    expect([warnings.length, snapshots.at(-1), machine.state]).toEqual([1, sums(70.5), sums(71)]);
-  });
-
-  it.each([
-    [
-      'the last of 3,000 rows',
-      Array.from({ length: 3000 }, () => ({ n: 0 })),
-      (rows: { n: number }[]) => ((rows.at(-1) as { n: number }).n += 1),
-    ],
-    ['a typed array', new Float64Array(3), (numbers: Float64Array) => numbers.fill(1)],
-    ['an instance', new Error('e'), (error: Error) => Object.assign(error, { code: 1 })],
-  ])('is reported if it changes %s', (_, part, change) => {
-    const reducer = (state: { part: unknown }) => (
-      change(state.part as never),
-      { state, result: null }
-    );
-    run({ reducer, initialState: { part } }).apply(1);
-    expect(warnings).toHaveLength(1);
-  });
-
-  describe('and changes one value of a snapshot once', () => {
-    type Row = { n: number };
-    const last = 39_999;
-    const rows = () => Array.from({ length: last + 1 }, (): Row => ({ n: 0 }));
-    const add = (row: Row | undefined) => ((row as Row).n += 1);
-    const byKey = () => Object.fromEntries(rows().entries());
-
-    /** Only the command 1 calls `change`. */
-    function afterChange(part: unknown, change: (part: never) => unknown) {
-      const reducer = (state: { part: unknown }, command: number) => {
-        if (command === 1) change(state.part as never);
-        return { state: { ...state }, result: null };
-      };
-      const node = run({ reducer, initialState: { part } });
-      for (let count = 0; count < 70; count += 1) node.apply(0);
-      node.machine.takeSnapshot();
-      node.apply(1);
-      return node;
-    }
-
-    it.each<[string, () => unknown, (part: never) => unknown]>([
-      ['a long array', rows, (list: Row[]) => add(list[last])],
-      ['a large object', byKey, (all: Record<number, Row>) => add(all[last])],
-      [
-        'a large Map',
-        () => new Map(rows().entries()),
-        (map: Map<0, Row>) => add(map.get(last as 0)),
-      ],
-      ['long bytes', () => new Uint8Array(last + 1), (bytes: Uint8Array) => (bytes[last] = 1)],
-      ['a key', () => new Map([[0, 0]]), (map: Map<number, 0>) => map.set(1, 0).delete(0)],
-      ['an immutable List', () => List(rows()), (list: List<Row>) => add(list.last())],
-      [
-        'an immutable Record',
-        () => RecordOf({ row: { n: 0 }, endless: Range(0, Infinity) })(),
-        (record: { row: Row }) => add(record.row),
-      ],
-    ])('in %s, is reported by the next snapshot, unlike its control', (_, part, change) => {
-      afterChange(part(), () => undefined).machine.takeSnapshot();
-      expect(warnings).toEqual([]);
-      afterChange(part(), change).machine.takeSnapshot();
-      expect(warnings).toEqual([expect.stringContaining('in place')]);
-    });
-
-    it.each([
-      ['rows', () => [rows(), rows()]],
-      ['keys', () => Object.fromEntries(Array<number>(250_001).fill(0).entries())],
-      ['bytes', () => new Uint8Array(8_000_001)],
-    ])('may go unnoticed among too many %s, which the first snapshot says', (_, part) => {
-      afterChange(part(), () => undefined).machine.takeSnapshot();
-      expect(warnings).toEqual([expect.stringContaining('over 250000 keys and values')]);
-    });
-
-    it('is also reported by the commands before the next snapshot', () => {
-      const { apply, snapshots } = afterChange(rows(), (list: Row[]) => add(list[last]));
-      for (let count = 0; count < 10_000; count += 1) apply(0);
-      expect([warnings.length, snapshots.length]).toEqual([1, 2]);
-    });
-  });
-
-  describe('among frequent snapshots of a large state', () => {
-    /** Each command replaces `latest`, except that 1 changes it, and 2 changes the last row. */
-    function frequent() {
-      let reads = 0;
-      const last = { n: 0 };
-      const counted = new Proxy({}, { ownKeys: () => ((reads += 1), []) });
-      const rows = [counted, ...Array.from({ length: 20_000 }, () => ({ n: 0 })), last];
-      const initialState = { rows, latest: { n: 0 } };
-      const reducer = (state: typeof initialState, command: number) => {
-        if (command > 0) (command === 1 ? state.latest : last).n += 1;
-        return { state: { ...state, latest: { n: 0 } }, result: null };
-      };
-      const node = run({ reducer, initialState, snapshotEvery: { entries: 1 } });
-      for (let count = 0; count < 200; count += 1) node.apply(0);
-      return { ...node, reads };
-    }
-
-    it('has a control, of which most snapshots do not read the parts that they share', () => {
-      const { snapshots, reads } = frequent();
-      expect([snapshots.length, warnings]).toEqual([200, []]);
-      expect(reads).toBeLessThan(20);
-    });
-
-    it('has a control, whose snapshots also stop reading a part that it adds later', () => {
-      let reads = 0;
-      const added = new Proxy({}, { ownKeys: () => ((reads += 1), []) });
-      const initialState = { rows: Array.from({ length: 20_000 }, () => ({ n: 0 })), added: {} };
-      const reducer = (state: typeof initialState, count: number) => ({
-        state: count === 200 ? { ...state, added } : state,
-        result: null,
-      });
-      const { apply } = run({ reducer, initialState, snapshotEvery: { entries: 1 } });
-      for (let count = 0; count < 3000; count += 1) apply(count);
-      const earlier = reads;
-      for (let count = 0; count < 200; count += 1) apply(0);
-      expect(earlier).toBeGreaterThan(0);
-      expect(reads - earlier).toBeLessThan(20);
-    });
-
-    it('is reported by the next snapshot if it changes a new part', () => {
-      frequent().apply(1);
-      expect(warnings).toHaveLength(1);
-    });
-
-    it('is reported by later commands if it changes a shared part', () => {
-      const { apply } = frequent();
-      apply(2);
-      for (let count = 0; count < 3000 && warnings.length === 0; count += 1) apply(0);
-      expect(warnings).toHaveLength(1);
-    });
-  });
-
-  it('does not change the log through a command that it has kept', () => {
-    type Post = { likes: number };
-    const machine = stateMachine({
-      reducer: (_: Post, post: Post) => ((post.likes += 1), { state: post, result: null }),
-      initialState: { likes: 0 },
-    });
-    const command = [{ likes: 0 }];
-    const entries = entriesOf(machine.appliedPosition, [{ type: 'command', command }]);
-    of({ type: 'apply', entries } as const)
-      .pipe(machine.adapter)
-      .subscribe();
-    expect([machine.state, command]).toEqual([{ likes: 1 }, [{ likes: 0 }]]);
-  });
-
-  it.each([
-    ['is reported once, at its first command', { reducer: inPlace }, 1],
-    [
-      'is not reported with its own save and load',
-      { reducer: inPlace, save: structuredClone, load: structuredClone },
-      0,
-    ],
-    ['has a control that copies, and is not reported', { reducer: copying }, 0],
-  ])('%s', (_, options, count) => {
-    const { apply } = run<Sums>({ initialState: sums(0), ...options });
-    apply(1);
-    expect(warnings).toHaveLength(count);
-    apply(...Array<number>(100).fill(1));
-    expect(warnings).toHaveLength(count);
+  it('an initialState that a snapshot would restore as something else is refused', () => {
+    const start = (counts: unknown) => () =>
+      stateMachine({ reducer: (state) => ({ state, result: null }), initialState: { counts } });
+    expect(start(Object.create(null))).toThrow(/initialState.*without a prototype/);
+    expect(start({})).not.toThrow();
   });
 });
 
-describe('with its own save and load, a reducer that works in place', () => {
+describe('with its own save and load', () => {
+  const same = <T>(state: T) => state;
   const shallow = (state: Sums) => ({ ...state });
   const deep = (state: Sums) => structuredClone(state);
 
   it.each([
-    ['is reported if save shares objects', shallow, deep, 1],
-    ['is reported if an async save does', async (state: Sums) => shallow(state), deep, 1],
-    ['is reported if load does', deep, shallow, 1],
-    ['is not reported if both copy', deep, deep, 0],
-  ])('%s', async (_, save, load, count) => {
-    const node = run<Sums>({ reducer: inPlace, initialState: sums(0), save, load });
+    ['save shares objects', inPlace, shallow, deep],
+    ['an async save does', inPlace, async (state: Sums) => shallow(state), deep],
+    ['load does', inPlace, deep, same],
+    ['both copy', inPlace, deep, deep],
+    ['the reducer copies', copying, same, same],
+  ])('later commands change no snapshot if %s', async (_, reducer, save, load) => {
+    const node = run<Sums>({ reducer, initialState: sums(0), save, load });
     node.apply(1);
     node.machine.takeSnapshot();
     await expect.poll(() => node.snapshots).toHaveLength(1);
-    node.apply(1);
-    node.restore(sums(10));
-    node.apply(1);
-    expect(warnings).toEqual(Array(count).fill(expect.stringContaining('deep copies')));
+    node.apply(2);
+    const received = sums(10);
+    node.restore(received);
+    node.apply(4);
+    expect([node.snapshots, received, node.machine.state]).toEqual([[sums(1)], sums(10), sums(14)]);
+    expect([warnings, node.errors]).toEqual([[], []]);
+  });
+
+  it('the snapshot has copies of bytes, dates and Sets, and keeps a cycle', () => {
+    const parts = () => ({ bytes: Uint8Array.of(1), at: new Date(1), tags: new Set([[1]]) });
+    const initialState = { ...parts(), self: {} };
+    initialState.self = initialState;
+    const reducer = (state: typeof initialState) => {
+      state.bytes.fill(2);
+      state.at.setTime(2);
+      for (const tag of state.tags) tag.push(2);
+      return { state, result: null };
+    };
+    const { machine, apply, snapshots } = run({ reducer, initialState, save: same, load: same });
+    machine.takeSnapshot();
+    apply(1);
+    expect(snapshots).toEqual([{ ...parts(), self: snapshots[0] }]);
   });
 });
 
@@ -280,19 +132,6 @@ it('a thenable of save or load is called once, and used as soon as it settles', 
   expect([node.snapshots, settles.length]).toEqual([[sums(11)], 2]);
 });
 
-it('a change within an instance, as of its cache, starts no copying, but a later one does', () => {
-  const initialState = { cache: Object.assign(new Error('e'), { hits: [0] }), list: [0] };
-  const reducer = (state: typeof initialState, command: number) => {
-    (command === 0 ? state.cache.hits : state.list).push(command);
-    return { state, result: null };
-  };
-  const { machine, apply, snapshots } = run({ reducer, initialState });
-  apply(0);
-  machine.takeSnapshot();
-  apply(1);
-  expect(snapshots.map((each) => each === initialState)).toEqual([true, false]);
-});
-
 it('a plain snapshot of a class without methods is not reported', () => {
   class Fields {
     sum = 0;
@@ -300,27 +139,6 @@ it('a plain snapshot of a class without methods is not reported', () => {
   const reducer = (state: Fields) => ({ state, result: null });
   run({ reducer, initialState: new Fields() }).restore(structuredClone(new Fields()));
   expect(warnings).toEqual([]);
-});
-
-it('the copy of a state keeps cycles, holes, prototypes, instances and frozen constants', () => {
-  const [constant, instance] = [Object.freeze({ name: 'idle' }), new URL('https://example.org')];
-  const changing = {
-    bytes: 'Buffer' in globalThis ? Buffer.from([1]) : Uint8Array.of(1),
-    at: new Date(1),
-    tags: new Set([[1]]),
-    bare: Object.create(null) as object,
-    holes: Array<number>(2),
-    wrapped: Object.freeze([{}]),
-  };
-  const state: Record<string, unknown> = { constant, instance, ...changing };
-  state['self'] = state;
-  const copy = copyState(state);
-  expect(copy).toStrictEqual(state);
-  expect(Object.keys(state).filter((key) => copy[key] === state[key])).toEqual([
-    'constant',
-    'instance',
-  ]);
-  expect(copy['self']).toBe(copy);
 });
 
 describe('if save fails', () => {
@@ -450,7 +268,7 @@ describe('an own load', () => {
     apply(7);
     machine.takeSnapshot();
     restore(snapshots[0] ?? []);
-    expect(load.mock.calls[0]?.[0]).toBe(snapshots[0]);
+    expect(load.mock.calls[0]?.[0]).toEqual(snapshots[0]);
     expect(states.encode(snapshots[0])).toEqual(valueCodec().encode([[7, 0]]));
   });
 });

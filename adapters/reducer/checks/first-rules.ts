@@ -2,12 +2,9 @@
  * Recognises a command that fails under a rule that the replica of release 0.1 lacked. That replica
  * froze nothing, and applied a command also if its result could not be encoded.
  */
+import { isChangeInPlace } from '../../codec/freeze.js';
 import { errorMessage } from '../../errors.js';
 import type { RequestId } from '../../replica/requests/command-log.js';
-import { fieldsOf } from '../state/misread.js';
-
-/** What V8, SpiderMonkey and JavaScriptCore throw for a frozen object, and `freeze` for a Map. */
-const frozenText = /read.?only|not extensible|define (array|prop)|delete prop|be deleted|in place/;
 
 /**
  * Returns the cause and the remedy, or null. `hasNewState`: the reducer has returned another state,
@@ -18,7 +15,7 @@ export function describeStricterRule(error: unknown, hasNewState: boolean): stri
   if (hasNewState) {
     return `fails now (${text}): make the reducer return plain values as its state and its result`;
   }
-  if (fieldsOf(error)['name'] !== 'TypeError' || !frozenText.test(text)) return null;
+  if (!isChangeInPlace(error)) return null;
   return `fails now (${text}): make the reducer return a changed copy, and change nothing in place`;
 }
 
