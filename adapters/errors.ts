@@ -162,17 +162,23 @@ export class CommandFailed extends RequestError {
 }
 
 /**
- * A majority has another state at this log entry, although all nodes have applied the same log. The
- * reducer is not deterministic, or this node ran another program. The node ends.
+ * This node would have another state than the others, although all have the same log: it runs
+ * another reducer or `initialState`, or the reducer is not deterministic. The node ends.
  */
 export class StateDiffers extends Error {
   override readonly name = 'StateDiffers';
 
-  constructor(readonly index: number) {
+  constructor(
+    readonly index: number,
+    fault?: string,
+  ) {
     super(
-      `the other nodes have another state at log entry ${index}: the reducer is not ` +
-        'deterministic, or this node ran another program. To get their state, run ' +
-        '"rxraft resync --data FOLDER", and start it again',
+      fault === undefined
+        ? `the other nodes have another state at log entry ${index}: the reducer is not ` +
+            'deterministic, or this node ran another program. To get their state, run ' +
+            '"rxraft resync --data FOLDER", and start it again'
+        : `at log entry ${index}, ${fault}. No data is lost: start this node with the reducer ` +
+            'and the initialState of that leader. If it has them, the reducer is not deterministic',
     );
   }
 
@@ -198,13 +204,13 @@ export class ReplayDiffers extends Error {
     readonly index: number,
     readonly part: 'results' | 'state',
     suspicion?: string,
+    remedy = 'Start the program with the old reducer and initialState, or give the new ones the ' +
+      'next version, and keep the old ones in previous. If the reducer is not deterministic, or ' +
+      'you want the new state, set allowReplayDifferences: true',
   ) {
     super(
       `the reducer does not repeat the ${part} that it had before the restart, up to log entry ` +
-        `${index}. No data is lost: ${suspicion === undefined ? '' : `${suspicion}. Otherwise `}` +
-        'start the program with the old reducer and initialState, or ' +
-        'give the new ones the next version, and keep the old ones in previous. If the reducer ' +
-        'is not deterministic, or you want the new state, set allowReplayDifferences: true',
+        `${index}${suspicion === undefined ? '' : `: ${suspicion}`}. No data is lost. ${remedy}`,
     );
   }
 
@@ -244,6 +250,11 @@ export class ReducerVersionError extends Error {
   static override [Symbol.hasInstance](value: unknown): boolean {
     return isInstance(value, this);
   }
+}
+
+/** Other nodes can apply the command that has thrown this, so this node must not skip it. */
+export function endsNode(error: unknown): boolean {
+  return [ReducerVersionError, StateDiffers, ReplayDiffers].some((type) => error instanceof type);
 }
 
 /** The error that a refusal of the core becomes. */

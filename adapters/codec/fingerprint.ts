@@ -33,8 +33,8 @@ export class Fingerprint {
   constructor(private readonly root: unknown) {}
 
   /** Hashes the next slice, and returns whether more is left. Never throws. */
-  advance(): boolean {
-    const limit = this.work + workPerSlice;
+  advance(work = workPerSlice): boolean {
+    const limit = this.work + work;
     try {
       if (this.levels === null) this.add((this.levels = []), 0, this.root);
       while (this.levels.length > 0 && this.work < limit) this.step(this.levels);
@@ -78,11 +78,14 @@ export class Fingerprint {
   }
 }
 
-/** Hashes a value in one step. Compare it only with other results of this function. */
-export function fingerprintOf(value: unknown): number {
+/**
+ * Hashes a value, or its first `parts`, in one step. Compare it only with other results of this
+ * function.
+ */
+export function fingerprintOf(value: unknown, parts = Infinity): number {
   if (typeof value !== 'object') return hashLeaf(value);
   const fingerprint = new Fingerprint(value);
-  while (fingerprint.advance());
+  fingerprint.advance(parts);
   return fingerprint.value;
 }
 

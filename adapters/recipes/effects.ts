@@ -4,7 +4,6 @@
  */
 import type { CommandPosition } from '../state-machine/options.js';
 import { requireOutcome } from '../state-machine/options.js';
-import { noteInnerReducers } from '../reducer/checks/purity.js';
 import { declareMisreads, fieldsOf, misreadBy } from '../reducer/state/misread.js';
 import { viewOf, viewOfFields, views } from '../reducer/state/views.js';
 import type { ReplicaPart, Slice } from './slices.js';
@@ -60,7 +59,6 @@ export function withEffects<State, Command, Result>(
       return { state: { state: outcome.state, due: more }, result: outcome.result };
     },
   };
-  noteInnerReducers(wrapped.reducer, [slice.reducer, hasEffect]);
   declareMisreads(wrapped.reducer, {
     state: (whole) => misreadBy(slice.reducer, 'state', fieldsOf(whole)['state']),
     command: (whole) => misreadBy(slice.reducer, 'command', fieldsOf(whole)['command']),

@@ -5,7 +5,6 @@ import { shared } from '../shared.js';
 import type { CommandPosition, Reducer } from '../state-machine/options.js';
 import { requireOutcome } from '../state-machine/options.js';
 import { declareMisreads, fieldsOf, misreadBy } from '../reducer/state/misread.js';
-import { noteInnerReducers } from '../reducer/checks/purity.js';
 import { viewOf, viewOfFields, views } from '../reducer/state/views.js';
 
 /** A reducer with its initial state: options of `replica`. */
@@ -76,10 +75,6 @@ export function slices<S extends Slices>(
       return { state: { ...state, [name]: outcome.state }, result: outcome.result };
     },
   };
-  noteInnerReducers(
-    combined.reducer,
-    Object.values(parts).map(({ reducer }) => reducer),
-  );
   const reducers = new Map(Object.entries(parts).map(([name, { reducer }]) => [name, reducer]));
   declareMisreads(combined.reducer, {
     state: (state) =>

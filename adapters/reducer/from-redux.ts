@@ -1,7 +1,6 @@
 /** Adapts reducers of the form `(state, action) => state`. */
 import { ConfigError } from '../../lib/config.js';
 import type { Reducer } from '../state-machine/options.js';
-import { noteInnerReducers } from './checks/purity.js';
 
 /**
  * Returns the options `reducer` and `initialState` for a slice of Redux Toolkit, or for any
@@ -29,7 +28,6 @@ export function fromRedux<State, Action>(
     if (state === undefined) throw new TypeError('the reducer must return the next state');
     return { state, result: null };
   };
-  noteInnerReducers(reducer, [reduce]);
   if (initialState !== undefined) return { reducer, initialState };
   return { reducer, initialState: defaultStateOf(reduce) };
 }

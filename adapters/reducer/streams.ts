@@ -76,11 +76,12 @@ class ObservedMachine<State, Command, Result> extends ReducerMachine<State, Comm
     return { ...service, duties: [...service.duties, forward] };
   }
 
-  override apply(bytes: Uint8Array, at: CommandPosition, requestId: RequestId | null): Applied {
+  override apply(...given: Parameters<Machine['apply']>): Applied {
+    const [bytes, at] = given;
     this.noteVersion();
-    if (!this.events.beforeCommand(at)) return super.apply(bytes, at, requestId);
+    if (!this.events.beforeCommand(at)) return super.apply(...given);
     try {
-      const applied = super.apply(bytes, at, requestId);
+      const applied = super.apply(...given);
       this.report(bytes, at, () => ({ result: this.codecs.results.decode(applied.result) }));
       return applied;
     } catch (error) {

@@ -4,8 +4,6 @@ import { ReducerMachine } from '../reducer/machine.js';
 import { onEach } from '../replica/duties/duty.js';
 import type { Applied as AppliedBytes, Machine, Pieces, Service } from '../replica/machine.js';
 import type { NodeView } from '../replica/node-view.js';
-import type { RequestId } from '../replica/requests/command-log.js';
-import type { CommandPosition } from '../state-machine/options.js';
 import type { Applied } from './options.js';
 
 export type Reporting<State, Command, Result> = Machine &
@@ -20,6 +18,7 @@ export class ReportingMachine<State, Command, Result> extends ReducerMachine<
   readonly applied$ = new Subject<Applied<State, Command, Result>>();
   /** The state has changed without a report. The next report is the state as a whole. */
   hasGap = false;
+  override readonly showsEachState = true;
   private reports: Applied<State, Command, Result>[] = [];
   private node!: NodeView;
 
@@ -30,12 +29,9 @@ export class ReportingMachine<State, Command, Result> extends ReducerMachine<
     return { ...service, duties: [...service.duties, report] };
   }
 
-  override apply(
-    bytes: Uint8Array,
-    at: CommandPosition,
-    requestId: RequestId | null,
-  ): AppliedBytes {
-    const applied = super.apply(bytes, at, requestId);
+  override apply(...given: Parameters<Machine['apply']>): AppliedBytes {
+    const [bytes, at] = given;
+    const applied = super.apply(...given);
     // An earlier run has reported the stored log.
     if (!this.applied$.observed || at.index <= this.node.stored.commit) return applied;
     // While the replay is checked, the program must not see the state.

@@ -8,6 +8,7 @@ import type { LogEntries, PositionedEntry } from '../../lib/entries.js';
 import { positionedEntries } from '../../lib/entries.js';
 import type { StateMachineInput } from '../../lib/input.js';
 import { ensure } from '../../lib/invariant.js';
+import type { StatusLink } from '../../lib/node.js';
 import type { LogIndex, LogPosition } from '../../lib/position.js';
 import { origin, samePosition } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
@@ -18,13 +19,15 @@ import { isRefusal } from '../codec/values.js';
 import {
   CommandFailed,
   OutcomeUnknown,
-  ReducerVersionError,
+  endsNode,
   warnOfUnsavedState,
 } from '../errors.js';
+import type { ForStateMachine } from '../storage/for-state-machine.js';
 import type { StateMachineSettings } from './options.js';
 import { byteLength, requireOutcome } from './options.js';
 import type { Requests } from './requests.js';
-import type { PendingRequest } from './pending.js';
+import type { BatchProposal, PendingRequest } from './pending.js';
+import { fail } from './pending.js';
 
 type Action<Batch, Data> = StateMachineAction<Batch, Data>;
 
@@ -34,11 +37,16 @@ const maxStepMs = 5;
 /** Added to each command's size when the log is compared with the last snapshot. */
 const commandBytes = 200;
 
+/** An entry that this node has not proposed. */
+const foreign: BatchProposal<never> = { type: 'batch', pending: [] };
+
 /** A reducer throws it for a command that a later `restore` will have applied. */
 export class Interrupted extends OutcomeUnknown {}
 
 export class AppliedLog<State, Command, Result, Batch, Data> {
   applied: LogPosition = origin;
+  /** While the state is hidden, the position of `state$`. */
+  shown: LogPosition | null = null;
   readonly applied$ = new Subject<LogIndex>();
   private state: State;
   private entriesSinceSnapshot = 0;
@@ -48,6 +56,8 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
   private isSaving = false;
   private isSnapshotPostponed = false;
   private isLoading = false;
+  private isLinked = false;
+  private hasHiddenChange = false;
   /** The state has commands that `applied` does not count yet. */
   private isWithinEntry = false;
   /** What waits until `state$` has the entries that are being applied. Null if there are none. */
@@ -80,6 +90,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
       this.subscriber = null;
       this.endEntries();
       this.requests.end();
+      this.settings.onEnd?.();
       this.state$.complete();
       this.applied$.complete();
     };
@@ -126,13 +137,15 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
   }
 
   private onAction(action: StateMachineAction<Batch, Data>): void {
-    const { proposals } = this.requests;
+    const { proposals, trial } = this.requests;
     switch (action.type) {
       case 'apply':
+        trial?.onApplying();
         for (const { config } of action.entries.configs) this.requests.onConfig(config);
         this.whenLoaded(this.settings.loadEntries(action.entries), (each) => this.onApply(each));
         break;
       case 'restore':
+        trial?.onApplying();
         this.requests.onConfig(action.snapshot.config);
         this.onRestore(action.snapshot);
         break;
@@ -141,9 +154,13 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
         // A `restore` overtakes postponed actions.
         if (action.firstPosition.index <= this.restoredIndex)
           proposals.onRestored(this.restoredIndex);
+        trial?.onAnswer(action.proposal);
+        trial?.resume();
         break;
       case 'rejected':
-        proposals.onRejected(action.proposal, action.reason, action.leaderId);
+        if (trial?.onAnswer(action.proposal, action.reason)) proposals.withdraw(action.proposal);
+        else proposals.onRejected(action.proposal, action.reason, action.leaderId);
+        trial?.resume();
         break;
       case 'transferred':
         proposals.onTransferred(action.proposal, action.leaderId);
@@ -159,10 +176,25 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
         this.requests.onReadRefused(action.reads, action.reason, action.leaderId);
         break;
       case 'roleChanged':
+        if (!this.isLinked) this.link(action as { readonly statusLink?: StatusLink });
         proposals.onRoleChanged(action);
+        // The state at the end of the log takes memory.
+        if (action.role !== 'leader') trial?.reset();
+        trial?.resume();
         this.requests.release();
         break;
     }
+  }
+
+  /** The first action of `raft` links to its log. Without that, no command can be tried. */
+  private link({ statusLink }: { readonly statusLink?: StatusLink }): void {
+    const { onLink, onStore, beginTrial } = this.settings;
+    this.isLinked = true;
+    if (statusLink === undefined || this.applied.index > 0) return;
+    if (statusLink.store) onStore?.(statusLink.store as ForStateMachine);
+    if (beginTrial) this.requests.beginTrials(statusLink, beginTrial);
+    const input = onLink?.(statusLink, () => this.state);
+    if (input) this.subscriber?.next(input);
   }
 
   private onApply(entries: LogEntries<Batch>): void {
@@ -171,6 +203,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
       () => `entries after ${format(entries.prevPosition)} do not follow ${format(this.applied)}`,
     );
     this.entriesSinceSnapshot += entries.length;
+    if (this.settings.isHidden?.()) this.shown ??= this.applied;
     this.afterEntries = [];
     this.applyEntries(positionedEntries(entries), false);
   }
@@ -203,13 +236,24 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
     }
     this.publish(changed);
     if (this.isSnapshotPostponed || this.snapshotIsDue()) this.snapshot();
+    this.onSettled();
   }
 
   private publish(hasChanged: boolean): void {
     this.settings.check?.onApplied(this.applied.index);
-    if (hasChanged) this.state$.next(this.state);
-    this.applied$.next(this.applied.index);
+    this.hasHiddenChange ||= hasChanged;
+    if (this.settings.isHidden?.() !== true) {
+      const isNew = this.hasHiddenChange;
+      this.hasHiddenChange = false;
+      this.shown = null;
+      if (isNew) this.state$.next(this.state);
+      this.applied$.next(this.applied.index);
+    }
     this.endEntries();
+  }
+
+  private onSettled(): void {
+    this.requests.trial?.onApplied(this.applied.index);
   }
 
   private applyBatch(batch: Batch, position: LogPosition): void {
@@ -217,20 +261,22 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
     const measured = this.settings.unpackMeasured?.(batch);
     const commands = measured?.commands ?? [...this.settings.unpack(batch)];
     const proposal = this.requests.proposals.take(position);
-    const pending = proposal?.type === 'batch' ? proposal.pending : [];
+    const { pending, outcomes, unlogged = [], onApplied } = proposal?.type === 'batch' ? proposal : foreign;
     let offset = 0;
     try {
       this.isWithinEntry = true;
       for (const command of commands) {
-        this.applyCommand(command, position, offset, pending[offset]);
+        this.applyCommand(command, position, offset, pending[offset], outcomes?.[offset]);
         offset += 1;
       }
       this.isWithinEntry = false;
     } catch (error) {
       const ended = new OutcomeUnknown('the node ended before it applied the command');
-      for (const request of pending.slice(offset)) request.reject(ended);
+      fail({ type: 'batch', pending: pending.slice(offset), unlogged }, ended);
       throw error;
     }
+    onApplied?.();
+    for (const [request, verdict] of unlogged) request.settle(verdict);
     for (const request of pending.slice(offset)) {
       request.reject(new CommandFailed('unpack returned fewer commands than pack was given'));
     }
@@ -247,15 +293,16 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
     { term, index }: LogPosition,
     offset: number,
     request: PendingRequest<Result> | undefined,
+    kept: unknown,
   ): void {
     try {
-      const outcome = this.settings.reducer(this.state, command, { term, index, offset });
+      const outcome = this.settings.reducer(this.state, command, { term, index, offset }, kept);
       requireOutcome(outcome, this.state);
       this.state = outcome.state;
       request?.resolve(outcome.result);
     } catch (error) {
       // Other nodes can apply the command, so this one must not go on without it.
-      if (error instanceof ReducerVersionError) throw error;
+      if (endsNode(error)) throw error;
       request?.reject(error instanceof Interrupted ? error : new CommandFailed(error));
     }
   }
@@ -330,10 +377,13 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
     this.entriesSinceSnapshot = this.commandsSinceSnapshot = entries;
     this.bytesSinceSnapshot = bytes;
     this.requests.proposals.onRestored(position.index);
+    this.shown = null;
+    this.hasHiddenChange = false;
     this.state$.next(state);
     this.settings.check?.onRestored(position.index);
     this.applied$.next(position.index);
     if (this.isSnapshotPostponed) this.snapshot();
+    this.onSettled();
   }
 
   private snapshotIsDue(): boolean {

@@ -61,10 +61,10 @@ export function stateMachineOf<State, Command, Result, Batch, Data>(
       return state$.value;
     },
     get appliedIndex() {
-      return log.applied.index;
+      return (log.shown ?? log.applied).index;
     },
     get appliedPosition() {
-      return log.applied;
+      return log.shown ?? log.applied;
     },
     appliedIndex$: log.applied$.asObservable(),
   };

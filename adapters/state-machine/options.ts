@@ -2,8 +2,11 @@
 import type { SchedulerLike } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
 import type { LogEntries } from '../../lib/entries.js';
+import type { StateMachineInput } from '../../lib/input.js';
+import type { StatusLink } from '../../lib/node.js';
 import type { LogIndex, LogPosition } from '../../lib/position.js';
 import { isBareState } from './outcome.js';
+import type { Tip } from './trial.js';
 
 /**
  * The position of a command: its log entry, and its offset in the entry, from 0 on, because the
@@ -24,8 +27,11 @@ export const commandsPerEntry = 4096;
  * between nodes. Put times and random values into the command.
  *
  * It may throw to reject a command: the state stays unchanged on all nodes, and `dispatch` rejects
- * with `CommandFailed`. Return a changed copy of the state. A reducer of a `stateMachine` that
- * changes the state in place needs a `save` and `load` that copy it, and must not throw halfway.
+ * with `CommandFailed`. The state is frozen, so return a changed copy. The leader runs some
+ * commands several times, and refuses one whose outcomes differ.
+ *
+ * A `stateMachine` with a `save` and `load` of your own neither freezes the state nor tries its
+ * commands. If its reducer works in place, those two must copy, and it must not throw halfway.
  */
 export type Reducer<State, Command, Result> = (
   state: State,
@@ -151,8 +157,12 @@ export interface StateMachineOptions<
    * maximum length in MessagePack.
    */
   readonly sizeOf?: (command: Command) => number;
-  /** Default: none. */
-  readonly check?: ApplyCheck | undefined;
+  /**
+   * A node ends if its reducer makes something else of a logged command than before its restart, or
+   * fails where its leader has succeeded. True: it warns, and continues with its own state, which
+   * may lack acknowledged commands. For one start, if the old reducer is lost. Default false.
+   */
+  readonly allowReplayDifferences?: boolean;
   readonly limits?: Partial<StateMachineLimits>;
   /**
    * Batches the requests of one turn of this scheduler; use `turnScheduler`. Default: no batching,
@@ -196,7 +206,13 @@ export interface MeasuredBatch<Command> {
 
 /** The options with their defaults. Those for plain commands are in `withGuardedBatches`. */
 export interface StateMachineSettings<State, Command, Result, Batch, Data> {
-  readonly reducer: Reducer<State, Command, Result>;
+  /** `kept`: what the trial has made of this command, if this node has tried it. */
+  readonly reducer: (
+    state: State,
+    command: Command,
+    at: CommandPosition,
+    kept?: unknown,
+  ) => ReturnType<Reducer<State, Command, Result>>;
   readonly initialState: State;
   /** `arePlain`: each command was prepared with `isPlain`. */
   readonly pack: (commands: readonly Command[], arePlain?: boolean) => Batch;
@@ -219,7 +235,15 @@ export interface StateMachineSettings<State, Command, Result, Batch, Data> {
   readonly maxLog: LogSize;
   readonly backlogOf: (data: Data) => LogSize;
   readonly sizeOf: (command: Command) => number;
-  readonly check: ApplyCheck | undefined;
+  readonly allowReplayDifferences: boolean;
+  readonly check?: ApplyCheck;
+  /** True while the applied state must not be shown. */
+  readonly isHidden?: () => boolean;
+  /** Begins a trial at the applied state. Absent: commands are logged without one. */
+  readonly beginTrial?: () => Tip<Command, Result, Batch>;
+  /** Called once, before the first entry is applied. The core gets the input that it returns. */
+  readonly onLink?: (link: StatusLink, state: () => State) => StateMachineInput<Batch, Data> | null;
+  readonly onEnd?: () => void;
   readonly limits: StateMachineLimits;
   readonly scheduler: SchedulerLike | null;
   /** Asked before each entry of a list. True: `state$` emits the entries before it first. */
@@ -274,7 +298,7 @@ export function stateMachineSettings<State, Command, Result, Batch, Data>(
     maxLog: options.maxLog ?? { entries: Infinity, bytes: Infinity },
     backlogOf: options.backlogOf ?? (() => ({ entries: 0, bytes: 0 })),
     sizeOf: options.sizeOf ?? byteLength,
-    check: options.check,
+    allowReplayDifferences: options.allowReplayDifferences ?? false,
     limits,
     scheduler: options.scheduler ?? null,
   };

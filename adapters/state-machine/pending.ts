@@ -12,6 +12,11 @@ import type { Receiver } from '../clock/virtual-time.js';
 import type { RequestError } from '../errors.js';
 import { NotApplied, OutcomeUnknown, Overloaded, refusalError } from '../errors.js';
 
+/** The outcome of a command that the leader's trial has kept out of the log. */
+export type Verdict<Result> =
+  | { readonly error: RequestError }
+  | { readonly result: Result; readonly error?: never };
+
 /** A request that counts towards the limits until its outcome is known. */
 export class PendingRequest<Result> {
   constructor(
@@ -28,6 +33,11 @@ export class PendingRequest<Result> {
   reject(error: RequestError): void {
     this.limit.release(this.bytes);
     this.receiver.reject(error);
+  }
+
+  settle(verdict: Verdict<Result>): void {
+    if ('result' in verdict) this.resolve(verdict.result);
+    else this.reject(verdict.error);
   }
 }
 
@@ -63,9 +73,20 @@ export class AdmissionLimit {
   }
 }
 
-/** A batch of commands, each with its pending request, or one configuration or transfer. */
+export interface BatchProposal<Result> {
+  readonly type: 'batch';
+  /** One for each command of the batch. */
+  readonly pending: readonly PendingRequest<Result>[];
+  /** They are settled when the entry is applied. */
+  readonly unlogged?: readonly (readonly [PendingRequest<Result>, Verdict<Result>])[];
+  /** What the trial has made of each command. The reducer of the settings gets it. */
+  readonly outcomes?: readonly unknown[] | undefined;
+  readonly onApplied?: (() => void) | undefined;
+}
+
+/** A batch of commands, or one configuration or transfer. */
 export type Proposal<Result> =
-  | { readonly type: 'batch'; readonly pending: readonly PendingRequest<Result>[] }
+  | BatchProposal<Result>
   | { readonly type: 'config'; readonly pending: readonly PendingRequest<LogPosition>[] }
   | { readonly type: 'transfer'; readonly pending: readonly PendingRequest<NodeId>[] };
 
@@ -102,6 +123,11 @@ export class Proposals<Result> {
     if (proposal === undefined) return;
     this.proposed.delete(number);
     fail(proposal, refusalError(reason, leaderId));
+  }
+
+  /** The requests of this proposal go into another one. */
+  withdraw(number: number): void {
+    this.proposed.delete(number);
   }
 
   onTransferred(number: number, leaderId: NodeId): void {
@@ -165,6 +191,10 @@ function lostLeadership(term: Term): OutcomeUnknown {
   return new OutcomeUnknown(`the leadership of term ${term} ended before the entry was committed`);
 }
 
-function fail<Result>(proposal: Proposal<Result>, error: RequestError): void {
+export function fail<Result>(proposal: Proposal<Result>, error: RequestError): void {
   for (const request of proposal.pending) request.reject(error);
+  if (proposal.type !== 'batch') return;
+  for (const [request, verdict] of proposal.unlogged ?? []) {
+    request.reject(verdict.error?.outcome === 'notApplied' ? verdict.error : error);
+  }
 }

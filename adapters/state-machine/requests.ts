@@ -6,13 +6,16 @@ import type { Subscription } from 'rxjs';
 import type { Refusal } from '../../lib/action.js';
 import type { ClusterConfig } from '../../lib/cluster-config.js';
 import type { StateMachineInput } from '../../lib/input.js';
+import type { StatusLink } from '../../lib/node.js';
 import type { LogPosition, NodeId } from '../../lib/position.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { CommandTooLarge, RequestError, NotApplied, refusalError } from '../errors.js';
 import type { PreparedCommand, StateMachineSettings } from './options.js';
 import { byteLength } from './options.js';
 import type { Proposal, PendingRequest } from './pending.js';
-import { Proposals, AdmissionLimit } from './pending.js';
+import { AdmissionLimit, fail, Proposals } from './pending.js';
+import type { Tip } from './trial.js';
+import { Trial } from './trial.js';
 
 export class Requests<State, Command, Result, Batch, Data> {
   readonly proposals = new Proposals<Result>();
@@ -22,6 +25,8 @@ export class Requests<State, Command, Result, Batch, Data> {
    * change was built on.
    */
   private readonly configs = new WeakMap<ClusterConfig['voters'], ClusterConfig>();
+  /** Null: commands are logged without a trial. */
+  trial: Trial<Command, Result, Batch> | null = null;
   private readonly admission: AdmissionLimit;
   private send: ((input: StateMachineInput<Batch, Data>) => void) | null = null;
   private stoppedReason = 'the node has not started';
@@ -44,6 +49,18 @@ export class Requests<State, Command, Result, Batch, Data> {
 
   start(send: (input: StateMachineInput<Batch, Data>) => void): void {
     this.send = send;
+  }
+
+  beginTrials(link: StatusLink, begin: () => Tip<Command, Result, Batch>): void {
+    this.trial = new Trial(link, begin, {
+      nextNumber: () => (this.number += 1),
+      send: (number, batch, proposal, trial) =>
+        this.sendProposal(
+          proposal,
+          () => ({ type: 'proposed', proposal: number, commands: [batch], trial }),
+          number,
+        ),
+    });
   }
 
   dispatch(command: Command, receiver: Receiver<Result>): void {
@@ -128,6 +145,7 @@ export class Requests<State, Command, Result, Batch, Data> {
     this.pendingCommands = [];
     this.pendingReads = [];
     this.commands = [];
+    this.trial?.stop(stopped);
     this.proposals.end();
   }
 
@@ -137,6 +155,7 @@ export class Requests<State, Command, Result, Batch, Data> {
   ): void {
     if (this.send === null) return receiver.reject(new NotApplied(this.stoppedReason));
     const request = this.admission.admit(0, receiver);
+    this.trial?.reset();
     if (request !== null) this.sendProposal({ type: 'config', pending: [request] }, input);
   }
 
@@ -188,6 +207,7 @@ export class Requests<State, Command, Result, Batch, Data> {
   ): void {
     const batch = this.pack(commands, arePlain);
     if (!(batch instanceof RequestError)) {
+      if (this.trial !== null && this.send !== null) return this.trial.add({ commands, batch, pending });
       this.sendProposal({ type: 'batch', pending }, (proposal) => ({
         type: 'proposed',
         proposal,
@@ -220,13 +240,9 @@ export class Requests<State, Command, Result, Batch, Data> {
   private sendProposal(
     proposal: Proposal<Result>,
     input: (proposal: number) => StateMachineInput<Batch, Data>,
+    number = (this.number += 1),
   ): void {
-    if (this.send === null) {
-      const stopped = new NotApplied(this.stoppedReason);
-      for (const request of proposal.pending) request.reject(stopped);
-      return;
-    }
-    const number = (this.number += 1);
+    if (this.send === null) return fail(proposal, new NotApplied(this.stoppedReason));
     this.proposals.add(number, proposal);
     this.send(input(number));
   }

@@ -24,12 +24,13 @@ export {
   OutcomeUnknown,
   Overloaded,
   Refused,
+  ReplayDiffers,
+  StateDiffers,
 } from '../errors.js';
 export type { Outcome } from '../errors.js';
 export type { AppliedEvent } from './applied-events.js';
 export type { SnapshotPolicy } from './options.js';
 export type {
-  ApplyCheck,
   CommandPosition,
   StateMachineLimits,
   StateMachineOptions,

@@ -1,9 +1,8 @@
 /** Gives a state machine its `applied$`. The nodes of replicas and rooms run without this file. */
 import { AppliedEvents } from './applied-events.js';
 import { stateMachineOf } from './assemble.js';
+import { CheckedReducer } from './checked-reducer.js';
 import type { StateMachineSettings } from './options.js';
-import { requireOutcome } from './options.js';
-import { shownPosition } from '../codec/shown-position.js';
 import type { StateMachine } from './state-machine.js';
 
 /** A restart applies thousands of entries at once, and a result may be as large as the state. */
@@ -16,16 +15,17 @@ export function observedMachineOf<State, Command, Result, Batch, Data>(
     position: () => machine.appliedPosition,
     state: () => machine.state,
   });
+  const checked = new CheckedReducer(settings, (at, command, error) => {
+    if (events.beforeCommand(at)) events.add({ at, command, error });
+  });
   const machine = stateMachineOf<State, Command, Result, Batch, Data>({
     ...settings,
-    reducer: (state, command, at) => {
-      const shown = shownPosition(at);
-      if (!events.beforeCommand(at)) return settings.reducer(state, command, shown);
+    reducer: (state, command, at, kept) => {
+      if (!events.beforeCommand(at)) return checked.apply(state, command, at, kept);
       // The reducer may keep its command in the state, and change it with a later one.
       const reported = settings.copy ? settings.copy(command) : command;
       try {
-        const outcome = settings.reducer(state, command, shown);
-        requireOutcome(outcome, state);
+        const outcome = checked.apply(state, command, at, kept);
         events.add({ at, command: reported, result: outcome.result });
         return outcome;
       } catch (error) {
@@ -33,7 +33,16 @@ export function observedMachineOf<State, Command, Result, Batch, Data>(
         throw error;
       }
     },
-    isBatchFull: () => events.count >= maxWaitingEvents,
+    check: checked.replay,
+    isHidden: () => checked.replay.isPending,
+    ...(settings.isFrozen && { beginTrial: () => checked.tip() }),
+    onLink: (link, state) => {
+      const initialDigest = checked.open(link, state);
+      const digest = initialDigest !== undefined && { initialDigest };
+      return settings.isFrozen ? { type: 'trialsBegun', ...digest } : null;
+    },
+    onEnd: () => void checked.replay.close(),
+    isBatchFull: () => events.count >= maxWaitingEvents && !checked.replay.isPending,
     load: (data) => {
       events.onGap();
       return settings.load(data);

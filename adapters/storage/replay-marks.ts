@@ -14,8 +14,6 @@ export interface ReplayMarks {
   /** That sum at the latest snapshots, because a replay starts at one of them. */
   readonly starts: readonly Mark[];
   readonly state: Mark | null;
-  /** If the reducer has called a clock or a random function: the checksum of its source text. */
-  readonly impureSource: number | null;
   /** A `stateMachine` has left the marks, not a replica. */
   readonly isBare?: boolean;
   /** A release without marks wrote the log up to this index. */
@@ -24,7 +22,7 @@ export interface ReplayMarks {
 
 export function marksOfUnmarkedLog(unmarked: LogIndex): ReplayMarks {
   const outcomes = { index: 0, fingerprint: 0 };
-  return { outcomes, starts: [], state: null, impureSource: null, unmarked };
+  return { outcomes, starts: [], state: null, unmarked };
 }
 
 export interface ReplayMarkStore {

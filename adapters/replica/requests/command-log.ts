@@ -18,7 +18,32 @@ export interface LoggedCommand {
   readonly requestId: RequestId | null;
   /** The command as its codec encodes it. */
   readonly command: Uint8Array;
+  /** Only `unpackBatch` sets it. Absent: the leader has not tried the command. */
+  tried?: TriedCommand;
 }
+
+/** What the leader's trial has found. */
+export interface TriedCommand {
+  readonly hasFailed: boolean;
+  /** The fingerprint of the initial state, if the command has run on that. */
+  readonly digest?: number;
+}
+
+/** What the leader's trial has found for an entry. */
+export interface TrialMark {
+  /** The offsets of the commands that have failed. */
+  readonly failed: readonly number[];
+  /** For the first command. */
+  readonly digest: number | null;
+}
+
+/**
+ * A mark is the last item of its batch, in the form `\0!digest,offset,offset…`, null. A node that
+ * knows no marks reads that as the removal of a note.
+ */
+const markPrefix = '\0!';
+
+const [succeeded, failed] = [{ hasFailed: false }, { hasFailed: true }];
 
 /** The address of a member. The leader logs it before it changes the members; null removes it. */
 export interface MemberAddress {
@@ -65,7 +90,7 @@ export function sizeOfItem(item: LogItem): number {
  * version` for a switch; `null, null` for a check; `null, true` for an expiry; `null, false` for an
  * upgrade to `transactions`.
  */
-export function packBatch(items: readonly LogItem[]): Uint8Array {
+export function packBatch(items: readonly LogItem[], mark?: TrialMark): Uint8Array {
   const fields: [number, ...unknown[]] = [logFormats.commands];
   const add = (version: number, first: unknown, second: unknown): void => {
     fields[0] = Math.max(fields[0], version);
@@ -80,6 +105,7 @@ export function packBatch(items: readonly LogItem[]): Uint8Array {
     else if ('upgrade' in item) add(item.upgrade, null, false);
     else add(logFormats.expiry, null, true);
   }
+  if (mark) fields.push(markPrefix + [mark.digest, ...mark.failed].join(), null);
   return new Uint8Array(packTemporary(fields));
 }
 
@@ -98,10 +124,25 @@ export function unpackBatch(batch: Uint8Array | undefined): readonly LogItem[] {
     );
   }
   const items: LogItem[] = [];
-  for (let at = 1; at < fields.length; at += 2) {
+  const mark = fields.at(-2);
+  const isMarked = typeof mark === 'string' && fields.at(-1) === null && mark.startsWith(markPrefix);
+  for (let at = 1; at < fields.length - (isMarked ? 2 : 0); at += 2) {
     items.push(itemOf(fields[at], fields[at + 1]));
   }
+  if (isMarked) noteTrial(items, mark.slice(markPrefix.length));
   return items;
+}
+
+function noteTrial(items: readonly LogItem[], mark: string): void {
+  for (const item of items) if ('command' in item) item.tried = succeeded;
+  if (mark === '') return;
+  const [digest = '', ...offsets] = mark.split(',');
+  for (const offset of offsets) {
+    const item = items[Number(offset)];
+    if (item !== undefined && 'command' in item) item.tried = failed;
+  }
+  const first = items.find((item) => 'command' in item);
+  if (first?.tried && digest !== '') first.tried = { ...first.tried, digest: Number(digest) };
 }
 
 /**

@@ -21,6 +21,7 @@ import { historyNote } from './notes.js';
 import type { ReplicatedState } from './replicated-state.js';
 import { Resumption } from './resumption.js';
 import { SavedState, Snapshots } from './snapshots.js';
+import { ReplicaTip } from './trial.js';
 
 type Bytes = Uint8Array;
 
@@ -72,19 +73,19 @@ export function nodeState<S>(
   const applied = (): LogPosition => log.appliedPosition;
   const filed = file && largeData?.filedState(parts, file, store, saved, applied);
   const settings = stateMachineSettings<ReplicatedState, LogItem, Bytes, Batch, S | Resumption<S>>({
-    reducer: (state, item, at) => ({ state, result: state.apply(item, at) }),
+    reducer: (state, item, at, kept?: unknown) => ({ state, result: state.apply(item, at, kept) }),
     initialState: replicated,
     copyCommands: false,
     pack: (items) => {
       const command = machine.trailer?.(items);
       return packBatch(command ? [...items, { requestId: null, command }] : items);
     },
-    trailerBytes: machine.trailer ? maxTrailerBytes : 0,
+    // The mark of a trial needs a place in the entry, too.
+    trailerBytes: machine.trailer || machine.fork ? maxTrailerBytes : 0,
     unpack: (batch) => unpackBatch(batch as Bytes),
     loadEntries: (entries) => unloader?.loadEntriesToApply(entries, store.reader) ?? entries,
     save: () => saved.save(),
     load: (snapshot) => saved.load(snapshot).then(() => replicated),
-    check: machine.replay,
     sizeOf: sizeOfItem,
     sizeOfSnapshot: (snapshot) => saved.sizeOf(snapshot),
     backlogOf: (data) => (data instanceof Resumption ? data.backlog : { entries: 0, bytes: 0 }),
@@ -93,7 +94,12 @@ export function nodeState<S>(
     ...(snapshotEvery !== undefined && { snapshotEvery }),
     ...(options.scheduler !== null && { scheduler }),
   });
-  const log = stateMachineOf(settings);
+  const fork = machine.fork?.bind(machine);
+  const log = stateMachineOf({
+    ...settings,
+    check: machine.replay,
+    ...(fork && { beginTrial: () => new ReplicaTip<Batch>(replicated, fork()) }),
+  });
   // A loaded snapshot replaces the state here, so that state, index and recent commands match.
   log.state$.subscribe(() => {
     if (saved.replace(log.appliedIndex)) filed?.keeper.onReplaced();

@@ -70,6 +70,14 @@ export class SessionTable {
     table.trim(session);
   }
 
+  /** A table that changes apart from this one. */
+  clone(): SessionTable {
+    const table = new SessionTable();
+    table.customIds.copyFrom(this.customIds);
+    table.generatedIds.copyFrom(this.generatedIds);
+    return table;
+  }
+
   expire(): void {
     this.customIds.expire();
     this.generatedIds.expire();
@@ -124,6 +132,15 @@ class Sessions {
   /** The sum of `sizeOf` over all answers. */
   bytes = 0;
   private newest: Client | null = null;
+
+  copyFrom({ sessions }: Sessions): void {
+    for (const [client, { answered, idleHours, answers }] of sessions) {
+      const session = this.touch(client, answered);
+      session.idleHours = idleHours;
+      for (const { number, digest, result } of answers) session.answers.add(number, digest, result);
+      for (const answer of answers) this.bytes += sizeOf(answer);
+    }
+  }
 
   /** Returns the session of a client, and makes it the newest one. */
   touch(client: Client, answered: number): Session {

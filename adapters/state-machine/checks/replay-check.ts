@@ -1,6 +1,6 @@
 /**
  * Notices when a restarted node makes something else of its log than it did before, because the
- * reducer was edited without a new version.
+ * reducer was edited.
  *
  * A running node leaves two marks in its store: a sum over the outcomes of all commands, and a
  * fingerprint of a recent state. The next run compares each at its index. Until both have passed,
@@ -13,12 +13,9 @@ import type { Observable, SchedulerLike, Subscription } from 'rxjs';
 import { asyncScheduler, firstValueFrom, ReplaySubject, timer } from 'rxjs';
 import type { LogIndex } from '../../../lib/position.js';
 import { currentScheduler } from '../../clock/turn-scheduler.js';
-import { crc32 } from '../../codec/checksum.js';
 import { Fingerprint, fingerprintOf, mix } from '../../codec/fingerprint.js';
-import { ReducerVersionError, ReplayDiffers } from '../../errors.js';
-import type { Replay } from '../../replica/machine.js';
-import type { CommandPosition } from '../../state-machine/options.js';
-import type { VersionedState } from '../state/versions.js';
+import { errorMessage, ReducerVersionError, ReplayDiffers, StateDiffers } from '../../errors.js';
+import type { ApplyCheck, CommandPosition } from '../options.js';
 import type { Mark, ReplayMarks, ReplayMarkStore } from '../../storage/replay-marks.js';
 
 /** The pause after marking a state keeps that work near a hundredth of a core. */
@@ -33,18 +30,17 @@ const maxStarts = 8;
 const origin: Mark = { index: 0, fingerprint: 0 };
 
 export interface ReplayCheckOptions {
-  readonly versions: Pick<
-    VersionedState<unknown, never, unknown>,
-    'state' | 'active' | 'hold' | 'release'
-  >;
+  /** Null: the state may change in place, so only the results are compared. */
+  readonly state: (() => unknown) | null;
+  /** Of a replica, which hides its state by itself. */
+  readonly versions?: { readonly active: number; hold(): void; release(): void };
+  /** For a bare `stateMachine`: how many parts of a result count, and what its errors advise. */
+  readonly bare?: { readonly resultParts: number; readonly remedy: string };
   readonly allowsDifferences: boolean | undefined;
-  /** The source text of the reducer. */
-  readonly source: string;
-  readonly isImpure: () => boolean;
   readonly warn: (text: string) => void;
 }
 
-export class ReplayCheck implements Replay {
+export class ReplayCheck implements ApplyCheck {
   isPending = false;
   private readonly pass$ = new ReplaySubject<void>(1);
   /** Emits when the replay has passed. Only completes if the node ends before. */
@@ -66,11 +62,9 @@ export class ReplayCheck implements Replay {
   private isClosed = false;
   /** The first of `onSuspicion`. */
   private suspicion: string | undefined;
-  private readonly source: number;
+  private hasWarned = false;
 
-  constructor(private readonly options: ReplayCheckOptions) {
-    this.source = crc32(new TextEncoder().encode(options.source));
-  }
+  constructor(private readonly options: ReplayCheckOptions) {}
 
   /** Call it before the first entry is applied. Without a store, nothing is compared. */
   open(store: ReplayMarkStore | undefined, scheduler: SchedulerLike): void {
@@ -91,7 +85,7 @@ export class ReplayCheck implements Replay {
 
   /** Adds a result to the sum. A command that fails adds nothing, whatever it throws. */
   onResult({ index, offset }: CommandPosition, result: unknown): void {
-    const fingerprint = isCompared(result, offset) ? fingerprintOf(result) : 0;
+    const fingerprint = isCompared(result, offset) ? fingerprintOf(result, this.options.bare?.resultParts) : 0;
     this.sum = (this.sum + mix(mix(index, offset), fingerprint)) | 0;
   }
 
@@ -106,7 +100,7 @@ export class ReplayCheck implements Replay {
     const found = `log entry ${index} ${text}`;
     if (isUnmarked && allowsDifferences !== true) {
       throw new ReducerVersionError(
-        versions.active,
+        versions?.active ?? 1,
         `${found}. No data is lost. If that command never had an effect, set ` +
           'allowReplayDifferences: true for one start',
       );
@@ -117,6 +111,28 @@ export class ReplayCheck implements Replay {
     this.suspicion ??= found;
   }
 
+  /** A command that has succeeded on its leader has failed here. Throws what ends the node. */
+  onOwnFailure(index: LogIndex, cause: unknown): void {
+    const failure = `a command that has succeeded on its leader fails here (${errorMessage(cause)})`;
+    this.onOwnFault(index, 'results', failure, cause);
+  }
+
+  /** This node would get another state than its leader. Throws what ends the node. */
+  onOwnFault(index: LogIndex, part: ReplayDiffers['part'], fault: string, cause?: unknown): void {
+    const { allowsDifferences, bare, warn } = this.options;
+    if (allowsDifferences !== true) {
+      const isReplay = index <= (this.expected.outcomes?.index ?? 0);
+      const error = isReplay
+        ? new ReplayDiffers(index, part, this.suspicion ?? fault, bare?.remedy)
+        : new StateDiffers(index, fault);
+      throw cause === undefined ? error : Object.assign(error, { cause });
+    }
+    if (!this.hasWarned && !this.isPending) {
+      warn(`at log entry ${index}, ${fault}. The node continues, because allowReplayDifferences is set`);
+    }
+    this.hasWarned ||= !this.isPending;
+  }
+
   onSnapshot(index: LogIndex): void {
     this.starts = [...this.starts.slice(1 - maxStarts), { index, fingerprint: this.sum }];
   }
@@ -124,12 +140,13 @@ export class ReplayCheck implements Replay {
   onRestored(index: LogIndex): void {
     this.onSnapshot(index);
     this.outcomes = { index, fingerprint: this.sum };
-    this.state = this.options.versions.state;
+    this.state = this.options.state?.();
     this.isStateMarked = true;
     if (!this.isPending) return;
     const saved = this.store?.saved;
     this.expected = saved ? marksAfter(this.outcomes, saved) : {};
-    this.options.versions.hold();
+    if (this.options.state === null) this.expected.state = undefined;
+    this.options.versions?.hold();
     // Without marks ahead of the initial state, there may still be some ahead of the snapshot.
     if (index > 0 || !saved) this.releaseIfPassed();
   }
@@ -142,7 +159,7 @@ export class ReplayCheck implements Replay {
     }
     const { state } = this.expected;
     if (state?.index !== index) return undefined;
-    return inSlices(this.options.versions.state, ({ value }) => {
+    return inSlices(this.options.state?.(), ({ value }) => {
       if (value === state.fingerprint) this.stateMark = state;
       else this.onDifference(index, 'state');
       this.expected.state = undefined;
@@ -152,9 +169,10 @@ export class ReplayCheck implements Replay {
   onApplied(index: LogIndex): void {
     if (this.isPending) this.releaseIfPassed();
     if (this.isPending || this.store === undefined) return;
-    const { state } = this.options.versions;
+    const state = this.options.state?.();
     // A log without effects is not marked, so a new cluster may still change its initial state.
-    if (state !== this.state || this.sum !== this.outcomes.fingerprint) this.isStateMarked = false;
+    const hasEffects = state !== this.state || this.sum !== this.outcomes.fingerprint;
+    if (hasEffects && this.options.state !== null) this.isStateMarked = false;
     this.state = state;
     this.outcomes = { index, fingerprint: this.sum };
     this.save(false);
@@ -164,22 +182,17 @@ export class ReplayCheck implements Replay {
   private releaseIfPassed(): void {
     if (this.expected.outcomes !== undefined || this.expected.state !== undefined) return;
     this.isPending = false;
-    this.options.versions.release();
+    this.options.versions?.release();
     this.pass$.next();
   }
 
   private onDifference(index: LogIndex, part: ReplayDiffers['part']): void {
-    const { allowsDifferences, warn } = this.options;
-    const reason = allowsDifferences
-      ? 'allowReplayDifferences is set'
-      : 'the unchanged reducer has called a clock or a random function';
-    // No program can repeat such a run, so a refusal would lock the data away.
-    const isUnchanged = this.store?.saved?.impureSource === this.source;
-    if (!(allowsDifferences ?? isUnchanged)) throw new ReplayDiffers(index, part, this.suspicion);
+    const { allowsDifferences, bare, warn } = this.options;
+    if (!allowsDifferences) throw new ReplayDiffers(index, part, this.suspicion, bare?.remedy);
     this.expected = {};
     warn(
       `the reducer does not repeat the ${part} that it had before the restart, up to log entry ` +
-        `${index}. The node continues with the new state, because ${reason}`,
+        `${index}. The node continues with the new state, because allowReplayDifferences is set`,
     );
   }
 
@@ -207,9 +220,8 @@ export class ReplayCheck implements Replay {
 
   private save(isUrgent: boolean): void {
     const { outcomes, starts, stateMark: state } = this;
-    const impureSource = this.options.isImpure() ? this.source : null;
     const unmarked = this.store?.saved?.unmarked ?? 0;
-    const marks = { outcomes, starts, state, impureSource };
+    const marks = { outcomes, starts, state, ...(this.options.bare && { isBare: true }) };
     this.store?.note(outcomes.index < unmarked ? { ...marks, unmarked } : marks, isUrgent);
   }
 }

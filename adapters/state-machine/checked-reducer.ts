@@ -1,0 +1,151 @@
+/**
+ * Runs the reducer of a bare `stateMachine`, so that each node gets the same state or ends. The
+ * leader logs only the commands that have succeeded in its trial. `lib/tried.ts` tells the nodes
+ * which entries have only such commands.
+ */
+import type { StatusLink } from '../../lib/node.js';
+import type { LogPosition } from '../../lib/position.js';
+import { currentScheduler } from '../clock/turn-scheduler.js';
+import { fingerprintOf } from '../codec/fingerprint.js';
+import { freeze, freezeState, isChangeInPlace } from '../codec/freeze.js';
+import { shownPosition } from '../codec/shown-position.js';
+import { CommandFailed, errorMessage, NotApplied, ReplayDiffers } from '../errors.js';
+import type { ForStateMachine } from '../storage/for-state-machine.js';
+import { CommandCheck, Unrepeatable } from './checks/command-check.js';
+import { ReplayCheck } from './checks/replay-check.js';
+import type { CommandPosition, StateMachineSettings } from './options.js';
+import { requireOutcome } from './options.js';
+import type { Verdict } from './pending.js';
+import type { PackedCommands, Tip, Tried } from './trial.js';
+
+interface Outcome<State, Result> {
+  state: State;
+  readonly result: Result;
+}
+
+/** A result may be the whole state, so the replay check hashes only this many of its parts. */
+const resultParts = 64;
+
+const remedy =
+  'Start the node with the reducer that it had, and keep what that does with logged commands. ' +
+  'If you want the new state, set allowReplayDifferences: true for one start';
+
+export class CheckedReducer<State, Command, Result, Batch, Data> {
+  readonly replay: ReplayCheck;
+  private readonly check = new CommandCheck();
+  private link: StatusLink | null = null;
+  private applied: () => State = () => this.settings.initialState;
+
+  constructor(
+    private readonly settings: StateMachineSettings<State, Command, Result, Batch, Data>,
+    /** Reports a command that has failed in the trial, when its entry is applied. */
+    private readonly onFailed: (at: CommandPosition, command: Command, error: unknown) => void,
+  ) {
+    this.replay = new ReplayCheck({
+      state: settings.isFrozen ? () => this.applied() : null,
+      allowsDifferences: settings.allowReplayDifferences,
+      warn: (text) => console.warn(`rxraft: ${text}`),
+      bare: { resultParts, remedy },
+    });
+  }
+
+  /** Returns the digest of the initial state, unless that may have parts of this node alone. */
+  open(link: StatusLink, applied: () => State): number | undefined {
+    const { isFrozen, allowReplayDifferences, initialState } = this.settings;
+    this.link = link;
+    this.applied = applied;
+    this.replay.open((link.store as ForStateMachine | undefined)?.marks, currentScheduler());
+    return isFrozen && !allowReplayDifferences ? fingerprintOf(initialState) >>> 0 : undefined;
+  }
+
+  /** Applies a committed command. Throws what the reducer throws, or what must end the node. */
+  apply(state: State, command: Command, at: CommandPosition, kept: unknown): Outcome<State, Result> {
+    const outcome = (kept as Outcome<State, Result> | undefined) ?? this.run(state, command, at);
+    this.replay.onResult(at, outcome.result);
+    return outcome;
+  }
+
+  private run(state: State, command: Command, at: CommandPosition): Outcome<State, Result> {
+    const { isFrozen, allowReplayDifferences, copy } = this.settings;
+    const isTried = at.term > (this.link?.node?.triedAfter ?? Infinity);
+    try {
+      if (isFrozen && !isTried && this.link !== null) {
+        const reduce = (from: State, each: Command): unknown => this.reduce(from, each, at);
+        this.check.requireUnchanged(reduce, state, command, () => copy?.(command) ?? command);
+      }
+      const outcome = this.reduce(state, command, at);
+      if (isFrozen) freeze(outcome.state, state);
+      return outcome;
+    } catch (cause) {
+      const failure = errorMessage(cause);
+      // An older release did not freeze the state, so there the command has had its effect.
+      if (isFrozen && !isTried && isChangeInPlace(cause) && !allowReplayDifferences) {
+        const advice =
+          'Make the reducer return a changed copy, or give stateMachine a save and a load that ' +
+          'copy the state';
+        throw new ReplayDiffers(at.index, 'results', `a command fails now (${failure})`, advice);
+      }
+      if (isTried) this.replay.onOwnFailure(at.index, cause);
+      throw cause;
+    }
+  }
+
+  private reduce(state: State, command: Command, at: CommandPosition): Outcome<State, Result> {
+    const outcome = this.settings.reducer(state, command, shownPosition(at));
+    requireOutcome(outcome, state);
+    return outcome;
+  }
+
+  /** Begins a trial at the applied state. */
+  tip(): Tip<Command, Result, Batch> {
+    const tip = { state: this.applied() };
+    return { run: (given, position) => this.try(tip, given, position) };
+  }
+
+  private try(
+    tip: { state: State },
+    { batch, commands: given }: PackedCommands<Command, Batch>,
+    { term, index }: LogPosition,
+  ): Tried<Result, Batch> {
+    const outcomes: Outcome<State, Result>[] = [];
+    const verdicts = new Map<number, Verdict<Result>>();
+    const reduce = (state: State, command: Command): Outcome<State, Result> =>
+      this.reduce(state, command, { term, index, offset: outcomes.length });
+    try {
+      // The reducer may change its command, so each run gets a copy of its own.
+      const commands = this.unpack(batch);
+      const spares: (Command | undefined)[][] = [];
+      let [at, runs] = [0, 0];
+      const copy = (): Command => (spares[runs++] ??= [...this.unpack(batch)])[at] as Command;
+      for (; at < commands.length; at += 1, runs = 0) {
+        try {
+          const { state, result } = this.check.run(reduce, tip.state, commands[at] as Command, copy);
+          tip.state = freezeState(state, tip.state);
+          outcomes.push({ state: undefined as State, result });
+        } catch (cause) {
+          verdicts.set(at, { error: cause instanceof Unrepeatable ? cause : new CommandFailed(cause) });
+        }
+      }
+      // Nothing sees the states within an entry, and each may be a large copy.
+      for (const outcome of outcomes) outcome.state = tip.state;
+      if (verdicts.size === 0) return { batch, verdicts, outcomes };
+      const all = this.unpack(batch);
+      const onApplied = (): void => {
+        let offset = outcomes.length;
+        for (const [each, { error }] of verdicts) {
+          if (!(error instanceof CommandFailed)) continue;
+          this.onFailed({ term, index, offset: offset++ }, all[each] as Command, error.cause);
+        }
+      };
+      const passed = all.filter((_, each) => !verdicts.has(each));
+      return { batch: this.settings.pack(passed), verdicts, outcomes, onApplied };
+    } catch (cause) {
+      const error = new NotApplied(`the commands can't be packed: ${errorMessage(cause)}`, { cause });
+      return { batch: null, verdicts: new Map(given.map((_, at) => [at, verdicts.get(at) ?? { error }])) };
+    }
+  }
+
+  private unpack(batch: Batch): readonly Command[] {
+    return this.settings.unpackMeasured?.(batch).commands ?? this.settings.unpack(batch);
+  }
+}

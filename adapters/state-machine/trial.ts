@@ -1,0 +1,178 @@
+/**
+ * A leader tries each command before it logs it, on the state that the end of its log will have. So
+ * it can refuse what would make the nodes differ, and a node on which a tried command fails knows
+ * that the fault is its own. The leader reuses the outcome when it applies the entry.
+ *
+ *     dispatch     -a-b--------      b throws
+ *     trial        -a-b--------      on the state after a, which is not committed yet
+ *     applied      ------a-b---      b's caller gets the failure only now: a might have been lost
+ *
+ * A new leader waits until it has applied the commands of earlier leaders.
+ */
+import type { Refusal } from '../../lib/action.js';
+import type { Trial as TrialPlace } from '../../lib/input.js';
+import type { Node, StatusLink } from '../../lib/node.js';
+import type { LogIndex, LogPosition } from '../../lib/position.js';
+import { origin } from '../../lib/position.js';
+import type { RequestError } from '../errors.js';
+import type { BatchProposal, PendingRequest, Verdict } from './pending.js';
+
+export interface PackedCommands<Command, Batch> {
+  readonly commands: readonly Command[];
+  readonly batch: Batch;
+}
+
+/** The state at the end of the log. */
+export interface Tip<Command, Result, Batch> {
+  /** Runs the commands of an entry, and moves on to the state after them. Must not throw. */
+  run(given: PackedCommands<Command, Batch>, position: LogPosition): Tried<Result, Batch>;
+}
+
+export interface Tried<Result, Batch> extends Pick<BatchProposal<Result>, 'outcomes' | 'onApplied'> {
+  /** What to log. Null: no command is left, and there is no batch for that. */
+  readonly batch: Batch | null;
+  /** The commands that the batch lacks, by their offset in the given one. */
+  readonly verdicts: ReadonlyMap<number, Verdict<Result>>;
+}
+
+interface Item<Command, Result, Batch> extends PackedCommands<Command, Batch> {
+  readonly pending: readonly PendingRequest<Result>[];
+}
+
+/** Each outcome may keep a copy of the state. The commands of further entries run again. */
+const maxKeptEntries = 64;
+
+export interface Proposer<Result, Batch> {
+  nextNumber(): number;
+  send(number: number, batch: Batch, proposal: BatchProposal<Result>, trial: TrialPlace): void;
+}
+
+export class Trial<Command, Result, Batch> {
+  private end: (TrialPlace & { readonly tip: Tip<Command, Result, Batch> }) | null = null;
+  private queue: Item<Command, Result, Batch>[] = [];
+  private next = 0;
+  /** The proposals that the core has yet to answer, and those that it has refused for their place. */
+  private readonly sent = new Map<number, Item<Command, Result, Batch>>();
+  private readonly refused: Item<Command, Result, Batch>[] = [];
+  private readonly kept: LogIndex[] = [];
+  private appliedIndex: LogIndex = 0;
+  /** False while the state machine is within an entry, loads a snapshot, or checks its replay. */
+  private isSettled = true;
+  private isSending = false;
+
+  constructor(
+    private readonly link: StatusLink,
+    /** Begins at the applied state. */
+    private readonly begin: () => Tip<Command, Result, Batch>,
+    private readonly proposer: Proposer<Result, Batch>,
+  ) {}
+
+  add(item: Item<Command, Result, Batch>): void {
+    this.queue.push(item);
+    this.resume();
+  }
+
+  /** The state changes. Call `onApplied` when it is ready. */
+  onApplying(): void {
+    this.isSettled = false;
+  }
+
+  onApplied(index: LogIndex): void {
+    this.appliedIndex = index;
+    this.isSettled = true;
+    while ((this.kept[0] ?? Infinity) <= index) this.kept.shift();
+    this.resume();
+  }
+
+  /** Returns true if the proposal will be tried again, so that its requests must stay pending. */
+  onAnswer(number: number, refusal?: Refusal): boolean {
+    const item = this.sent.get(number);
+    if (item === undefined) return false;
+    this.sent.delete(number);
+    if (refusal !== undefined) this.reset();
+    if (refusal === 'logChanged') this.refused.push(item);
+    return refusal === 'logChanged';
+  }
+
+  /** The log may get another entry than the next command. */
+  reset(): void {
+    this.end = null;
+    this.kept.length = 0;
+  }
+
+  /** Rejects the commands that the core has not got. */
+  stop(error: RequestError): void {
+    const items = [...this.refused.splice(0), ...this.queue.splice(0).slice(this.next)];
+    this.next = 0;
+    this.reset();
+    for (const { pending } of items) for (const request of pending) request.reject(error);
+  }
+
+  /** Sends what can be sent. The core may answer, and a caller dispatch again, within this loop. */
+  resume(): void {
+    if (this.isSending) return;
+    this.isSending = true;
+    try {
+      while (this.sendNext());
+    } finally {
+      this.isSending = false;
+    }
+  }
+
+  private sendNext(): boolean {
+    const { node } = this.link;
+    if (this.refused.length > 0) {
+      if (this.sent.size > 0) return false;
+      this.queue = [...this.refused.splice(0), ...this.queue.slice(this.next)];
+      this.next = 0;
+    }
+    const item = this.queue[this.next];
+    if (item === undefined || node === null) return false;
+    if (this.end?.position.term !== node.currentTerm || node.role !== 'leader') this.reset();
+    if (node.role === 'leader' && (this.end ??= this.restart(node)) === null) return false;
+    Reflect.deleteProperty(this.queue, this.next++);
+    if (this.next === this.queue.length) this.queue.length = this.next = 0;
+    // The core gives the refusal of a node that does not lead.
+    if (this.end === null) this.send(item, item.batch, { pending: item.pending }, { position: origin });
+    else this.propose(item, this.end);
+    return true;
+  }
+
+  /** Null while the log has, or may get, commands that are not applied. */
+  private restart({ log, compactedIndex, currentTerm: term }: Node): typeof this.end {
+    const { appliedIndex } = this;
+    const { index } = log.lastPosition;
+    if (this.sent.size > 0 || !this.isSettled || appliedIndex < compactedIndex) return null;
+    const { commands } = log.slice(appliedIndex, index);
+    if (commands?.some((command) => command !== undefined)) return null;
+    return { tip: this.begin(), position: { term, index: index + 1 } };
+  }
+
+  private propose(item: Item<Command, Result, Batch>, end: NonNullable<typeof this.end>): void {
+    const { tip, position, follows } = end;
+    const { batch, verdicts, outcomes, onApplied } = tip.run(item, position);
+    if (batch === null) {
+      this.reset();
+      return item.pending.forEach((request, at) => request.settle(verdicts.get(at) as Verdict<Result>));
+    }
+    let { pending } = item;
+    const unlogged = [...verdicts].map(([at, verdict]) => [pending[at] as PendingRequest<Result>, verdict] as const);
+    if (verdicts.size > 0) pending = pending.filter((_, at) => !verdicts.has(at));
+    const isKept = this.kept.length < maxKeptEntries && this.kept.push(position.index) > 0;
+    const proposal = { pending, unlogged, outcomes: isKept ? outcomes : undefined, onApplied };
+    const number = this.proposer.nextNumber();
+    this.end = { tip, position: { ...position, index: position.index + 1 }, follows: number };
+    this.send(item, batch, proposal, follows === undefined ? { position } : { position, follows }, number);
+  }
+
+  private send(
+    item: Item<Command, Result, Batch>,
+    batch: Batch,
+    proposal: Omit<BatchProposal<Result>, 'type'>,
+    place: TrialPlace,
+    number = this.proposer.nextNumber(),
+  ): void {
+    this.sent.set(number, item);
+    this.proposer.send(number, batch, { type: 'batch', ...proposal }, place);
+  }
+}
