@@ -70,6 +70,10 @@ export class ReducerFork<Command, Result> implements MachineFork {
     return outcome.applied;
   }
 
+  onCaughtUp(): void {
+    this.versions.state = this.original.versions.state;
+  }
+
   digest(): number {
     const { state } = this.versions;
     if (this.digested === null || this.digested.state !== state) {
@@ -94,5 +98,7 @@ function refusalOf(cause: unknown): ErrorOptions | null {
     return { cause: new NotApplied(errorMessage(cause), { cause }) };
   }
   // A member of an older release freezes less, so it might apply the command.
-  return cause instanceof Unrepeatable || isChangeInPlace(cause) || isStateRefusal(cause) ? { cause } : null;
+  return cause instanceof Unrepeatable || isChangeInPlace(cause) || isStateRefusal(cause)
+    ? { cause }
+    : null;
 }

@@ -16,12 +16,7 @@ import { ContextScheduler } from '../clock/start-context.js';
 import { currentScheduler } from '../clock/turn-scheduler.js';
 import { isPromise } from '../codec/realms.js';
 import { isRefusal } from '../codec/values.js';
-import {
-  CommandFailed,
-  OutcomeUnknown,
-  endsNode,
-  warnOfUnsavedState,
-} from '../errors.js';
+import { CommandFailed, OutcomeUnknown, endsNode, warnOfUnsavedState } from '../errors.js';
 import type { ForStateMachine } from '../storage/for-state-machine.js';
 import type { StateMachineSettings } from './options.js';
 import { byteLength, requireOutcome } from './options.js';
@@ -261,7 +256,12 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
     const measured = this.settings.unpackMeasured?.(batch);
     const commands = measured?.commands ?? [...this.settings.unpack(batch)];
     const proposal = this.requests.proposals.take(position);
-    const { pending, outcomes, unlogged = [], onApplied } = proposal?.type === 'batch' ? proposal : foreign;
+    const {
+      pending,
+      outcomes,
+      unlogged = [],
+      onApplied,
+    } = proposal?.type === 'batch' ? proposal : foreign;
     let offset = 0;
     try {
       this.isWithinEntry = true;

@@ -59,7 +59,12 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
   }
 
   /** Applies a committed command. Throws what the reducer throws, or what must end the node. */
-  apply(state: State, command: Command, at: CommandPosition, kept: unknown): Outcome<State, Result> {
+  apply(
+    state: State,
+    command: Command,
+    at: CommandPosition,
+    kept: unknown,
+  ): Outcome<State, Result> {
     const outcome = (kept as Outcome<State, Result> | undefined) ?? this.run(state, command, at);
     this.replay.onResult(at, outcome.result);
     return outcome;
@@ -99,7 +104,10 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
   /** Begins a trial at the applied state. */
   tip(): Tip<Command, Result, Batch> {
     const tip = { state: this.applied() };
-    return { run: (given, position) => this.try(tip, given, position) };
+    return {
+      run: (given, position) => this.try(tip, given, position),
+      onCaughtUp: () => void (tip.state = this.applied()),
+    };
   }
 
   private try(
@@ -119,11 +127,18 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
       const copy = (): Command => (spares[runs++] ??= [...this.unpack(batch)])[at] as Command;
       for (; at < commands.length; at += 1, runs = 0) {
         try {
-          const { state, result } = this.check.run(reduce, tip.state, commands[at] as Command, copy);
+          const { state, result } = this.check.run(
+            reduce,
+            tip.state,
+            commands[at] as Command,
+            copy,
+          );
           tip.state = freezeState(state, tip.state);
           outcomes.push({ state: undefined as State, result });
         } catch (cause) {
-          verdicts.set(at, { error: cause instanceof Unrepeatable ? cause : new CommandFailed(cause) });
+          verdicts.set(at, {
+            error: cause instanceof Unrepeatable ? cause : new CommandFailed(cause),
+          });
         }
       }
       // Nothing sees the states within an entry, and each may be a large copy.
@@ -140,8 +155,13 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
       const passed = all.filter((_, each) => !verdicts.has(each));
       return { batch: this.settings.pack(passed), verdicts, outcomes, onApplied };
     } catch (cause) {
-      const error = new NotApplied(`the commands can't be packed: ${errorMessage(cause)}`, { cause });
-      return { batch: null, verdicts: new Map(given.map((_, at) => [at, verdicts.get(at) ?? { error }])) };
+      const error = new NotApplied(`the commands can't be packed: ${errorMessage(cause)}`, {
+        cause,
+      });
+      return {
+        batch: null,
+        verdicts: new Map(given.map((_, at) => [at, verdicts.get(at) ?? { error }])),
+      };
     }
   }
 

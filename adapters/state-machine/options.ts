@@ -5,6 +5,7 @@ import type { LogEntries } from '../../lib/entries.js';
 import type { StateMachineInput } from '../../lib/input.js';
 import type { StatusLink } from '../../lib/node.js';
 import type { LogIndex, LogPosition } from '../../lib/position.js';
+import type { ForStateMachine } from '../storage/for-state-machine.js';
 import { isBareState } from './outcome.js';
 import type { Tip } from './trial.js';
 
@@ -243,6 +244,8 @@ export interface StateMachineSettings<State, Command, Result, Batch, Data> {
   readonly beginTrial?: () => Tip<Command, Result, Batch>;
   /** Called once, before the first entry is applied. The core gets the input that it returns. */
   readonly onLink?: (link: StatusLink, state: () => State) => StateMachineInput<Batch, Data> | null;
+  /** Called once, before `onLink`, if the node has a store of rxraft. */
+  readonly onStore?: (store: ForStateMachine) => void;
   readonly onEnd?: () => void;
   readonly limits: StateMachineLimits;
   readonly scheduler: SchedulerLike | null;

@@ -14,8 +14,7 @@ import { NotApplied, OutcomeUnknown, Overloaded, refusalError } from '../errors.
 
 /** The outcome of a command that the leader's trial has kept out of the log. */
 export type Verdict<Result> =
-  | { readonly error: RequestError }
-  | { readonly result: Result; readonly error?: never };
+  { readonly error: RequestError } | { readonly result: Result; readonly error?: never };
 
 /** A request that counts towards the limits until its outcome is known. */
 export class PendingRequest<Result> {

@@ -207,7 +207,8 @@ export class Requests<State, Command, Result, Batch, Data> {
   ): void {
     const batch = this.pack(commands, arePlain);
     if (!(batch instanceof RequestError)) {
-      if (this.trial !== null && this.send !== null) return this.trial.add({ commands, batch, pending });
+      if (this.trial !== null && this.send !== null)
+        return this.trial.add({ commands, batch, pending });
       this.sendProposal({ type: 'batch', pending }, (proposal) => ({
         type: 'proposed',
         proposal,

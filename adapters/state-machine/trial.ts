@@ -26,9 +26,14 @@ export interface PackedCommands<Command, Batch> {
 export interface Tip<Command, Result, Batch> {
   /** Runs the commands of an entry, and moves on to the state after them. Must not throw. */
   run(given: PackedCommands<Command, Batch>, position: LogPosition): Tried<Result, Batch>;
+  /** All its commands are applied. It takes the applied state, so that memory holds only one. */
+  onCaughtUp(): void;
 }
 
-export interface Tried<Result, Batch> extends Pick<BatchProposal<Result>, 'outcomes' | 'onApplied'> {
+export interface Tried<Result, Batch> extends Pick<
+  BatchProposal<Result>,
+  'outcomes' | 'onApplied'
+> {
   /** What to log. Null: no command is left, and there is no batch for that. */
   readonly batch: Batch | null;
   /** The commands that the batch lacks, by their offset in the given one. */
@@ -81,6 +86,7 @@ export class Trial<Command, Result, Batch> {
     this.appliedIndex = index;
     this.isSettled = true;
     while ((this.kept[0] ?? Infinity) <= index) this.kept.shift();
+    if (this.end?.position.index === index + 1 && this.sent.size === 0) this.end.tip.onCaughtUp();
     this.resume();
   }
 
@@ -133,7 +139,8 @@ export class Trial<Command, Result, Batch> {
     Reflect.deleteProperty(this.queue, this.next++);
     if (this.next === this.queue.length) this.queue.length = this.next = 0;
     // The core gives the refusal of a node that does not lead.
-    if (this.end === null) this.send(item, item.batch, { pending: item.pending }, { position: origin });
+    if (this.end === null)
+      this.send(item, item.batch, { pending: item.pending }, { position: origin });
     else this.propose(item, this.end);
     return true;
   }
@@ -153,16 +160,26 @@ export class Trial<Command, Result, Batch> {
     const { batch, verdicts, outcomes, onApplied } = tip.run(item, position);
     if (batch === null) {
       this.reset();
-      return item.pending.forEach((request, at) => request.settle(verdicts.get(at) as Verdict<Result>));
+      return item.pending.forEach((request, at) =>
+        request.settle(verdicts.get(at) as Verdict<Result>),
+      );
     }
     let { pending } = item;
-    const unlogged = [...verdicts].map(([at, verdict]) => [pending[at] as PendingRequest<Result>, verdict] as const);
+    const unlogged = [...verdicts].map(
+      ([at, verdict]) => [pending[at] as PendingRequest<Result>, verdict] as const,
+    );
     if (verdicts.size > 0) pending = pending.filter((_, at) => !verdicts.has(at));
     const isKept = this.kept.length < maxKeptEntries && this.kept.push(position.index) > 0;
     const proposal = { pending, unlogged, outcomes: isKept ? outcomes : undefined, onApplied };
     const number = this.proposer.nextNumber();
     this.end = { tip, position: { ...position, index: position.index + 1 }, follows: number };
-    this.send(item, batch, proposal, follows === undefined ? { position } : { position, follows }, number);
+    this.send(
+      item,
+      batch,
+      proposal,
+      follows === undefined ? { position } : { position, follows },
+      number,
+    );
   }
 
   private send(

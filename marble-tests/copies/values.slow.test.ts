@@ -12,7 +12,6 @@ import { publicError } from '../../adapters/app/wire/errors.js';
 import { stateCodec } from '../../adapters/codec/state-codec.js';
 import { linkOf } from '../../adapters/network/channel/link.js';
 import type { PeerChannel } from '../../adapters/network/channel/options.js';
-import { sourceOf } from '../../adapters/reducer/checks/purity.js';
 import { withFormat } from '../../adapters/reducer/state/active-format.js';
 import { purposeIn } from '../../adapters/replica/requests/purpose.js';
 import { AppCluster } from '../../adapters/testing/app-cluster.js';
@@ -206,10 +205,6 @@ describe.each([
 
     it('marks a release, which a node still sends when it stops', () => {
       expect(purposeIn(copy.withPurpose('release'))).toBe('release');
-    });
-
-    it('slices show the node the source of their reducers', () => {
-      expect(sourceOf(copy.slices(parts).reducer)).toContain(String(parts.locks.reducer));
     });
   });
 

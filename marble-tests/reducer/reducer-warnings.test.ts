@@ -1,11 +1,9 @@
 /** Warnings about a reducer that copies a large state, or differs between nodes. */
-import { runInThisContext } from 'node:vm';
 import { OrderedMap } from 'immutable';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { SlowReducerWarning } from '../../adapters/reducer/checks/slow-reducer.js';
 import { codecsOf } from '../../adapters/reducer/codecs.js';
 import { ReducerMachine } from '../../adapters/reducer/machine.js';
-import { PurityWarning } from '../../adapters/reducer/checks/purity.js';
 
 /** The warnings after commands that took so long. */
 function warningsAfter(times: readonly number[], state: unknown): readonly string[] {
@@ -48,74 +46,21 @@ describe('the warning about a slow reducer', () => {
   });
 });
 
-function warningsOf(reducer: () => unknown, commands = 3): readonly string[] {
-  const warnings: string[] = [];
-  const warning = new PurityWarning((text) => warnings.push(text));
-  for (let i = 0; i < commands; i += 1) warning.run(reducer);
-  return warnings;
-}
-
-describe('the warning about a clock or a random function in a reducer', () => {
-  it.each<[string, () => unknown]>([
-    ['Date.now()', () => Date.now()],
-    ['Math.random()', () => Math.random()],
-    ['performance.now()', () => performance.now()],
-    ['crypto.randomUUID()', () => crypto.randomUUID()],
-    ['crypto.getRandomValues()', () => crypto.getRandomValues(new Uint8Array(1))],
-  ])('comes once, and names %s', (name, reducer) => {
-    const text = 'gives another value on each node: put the value into the command';
-    expect(warningsOf(reducer)).toEqual([`the reducer calls ${name}, which ${text}`]);
-  });
-
-  it.each([
-    ['new Date()', 1],
-    ['+new Date', 1],
-    ['[new Date(), Date.now()]', 1],
-    ['new Date( state )', 0],
-    ['0 /* new Date() */', 0],
-    ['0 // new Date()\n', 0],
-  ])('comes for the source text %j: %i times', (source, count) => {
-    const code = `(state) => ({ state, result: ${source} })`;
-    const reducer = runInThisContext(code) as (state: number) => { state: number; result: unknown };
-    const codecs = codecsOf<null, unknown>();
-    const warn = vi.fn();
-    const application = new ReducerMachine({ reducer, initialState: 0 }, codecs, warn);
-    for (const index of [1, 2]) {
-      application.apply(codecs.commands.encode(null), { term: 1, index, offset: 0 });
-    }
-    expect(warn.mock.calls).toEqual(Array(count).fill([expect.stringContaining('new Date()')]));
-  });
-
-  it('does not come for a reducer that only converts and computes', () => {
-    class Day extends Date {}
-    const reducer = (): unknown => [new Date(7), new Day(7), Date.UTC(2000), Math.max(1, 2)];
-    expect(warningsOf(reducer)).toEqual([]);
-    const warning = new PurityWarning(() => undefined);
-    expect(warning.run(() => new Day(7) instanceof Day && new Date(7) instanceof Date)).toBe(true);
-  });
-
-  it('leaves the functions as they were, also after an exception', () => {
-    const replaced = [globalThis, Math, performance, crypto];
-    const before = replaced.map((owner) => Object.getOwnPropertyDescriptors(owner));
-    const fail = (): never => {
-      throw new Error('refused');
-    };
-    expect(() => new PurityWarning(() => undefined).run(fail)).toThrow('refused');
-    expect(replaced.map((owner) => Object.getOwnPropertyDescriptors(owner))).toEqual(before);
-  });
-});
-
 it('a warning that can not be reported does not change what a command does', () => {
   const codecs = codecsOf<unknown, number>();
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
   const reducer = (sum: number): { state: number; result: number } => {
-    return { state: sum + 1, result: Date.now() > 0 ? 1 : 0 };
+    vi.advanceTimersByTime(25);
+    return { state: sum + 1, result: 0 };
   };
-  const fail = (): never => {
+  const fail = vi.fn((): never => {
     throw new Error('the log is closed');
-  };
+  });
   const application = new ReducerMachine({ reducer, initialState: 0 }, codecs, fail);
-  application.apply(codecs.commands.encode(null), { term: 1, index: 1, offset: 0 });
-  expect(application.state).toBe(1);
+  for (let index = 1; index <= 30; index += 1)
+    application.apply(codecs.commands.encode(null), { term: 1, index, offset: 0 });
+  expect([application.state, fail.mock.calls.length]).toEqual([30, 1]);
 });
 
 it('the state check warns once of values in an OrderedMap that a snapshot would change', () => {

@@ -73,7 +73,6 @@ it('saves the marks of the replay check with the next write, or when it closes',
     outcomes: { index: 1, fingerprint: -5 },
     starts: [],
     state: null,
-    impureSource: null,
   };
   for (const writes of [[], history]) {
     const database = newDatabase();

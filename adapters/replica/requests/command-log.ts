@@ -125,7 +125,8 @@ export function unpackBatch(batch: Uint8Array | undefined): readonly LogItem[] {
   }
   const items: LogItem[] = [];
   const mark = fields.at(-2);
-  const isMarked = typeof mark === 'string' && fields.at(-1) === null && mark.startsWith(markPrefix);
+  const isMarked =
+    typeof mark === 'string' && fields.at(-1) === null && mark.startsWith(markPrefix);
   for (let at = 1; at < fields.length - (isMarked ? 2 : 0); at += 2) {
     items.push(itemOf(fields[at], fields[at + 1]));
   }

@@ -25,6 +25,10 @@ export class ReplicaTip<Batch> implements Tip<LogItem, Bytes, Batch | Bytes> {
     this.state = applied.fork(machine);
   }
 
+  onCaughtUp(): void {
+    this.machine.onCaughtUp();
+  }
+
   run(
     { commands: items, batch }: PackedCommands<LogItem, Batch | Bytes>,
     { term, index }: LogPosition,

@@ -44,11 +44,16 @@ export function inOtherWorld<T>(direction: 1 | -1, step: () => T): T {
   calls = 0;
   let draws = 0;
   // Each call adds a millisecond, so that a measured time differs too.
-  const shifted = (clock: () => number) => (): number => clock() + direction * shiftMs + (calls += 1);
+  const shifted = (clock: () => number) => (): number =>
+    clock() + direction * shiftMs + (calls += 1);
   const now = shifted(dateNow);
   const date: DateConstructor = new Proxy(realDate, {
     construct: (target, given, own) =>
-      Reflect.construct(target, given.length > 0 ? given : [now()], own === date ? target : own) as Date,
+      Reflect.construct(
+        target,
+        given.length > 0 ? given : [now()],
+        own === date ? target : own,
+      ) as Date,
     apply: () => String(new realDate(now())),
   });
   const undo = [

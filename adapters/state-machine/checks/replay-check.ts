@@ -85,7 +85,9 @@ export class ReplayCheck implements ApplyCheck {
 
   /** Adds a result to the sum. A command that fails adds nothing, whatever it throws. */
   onResult({ index, offset }: CommandPosition, result: unknown): void {
-    const fingerprint = isCompared(result, offset) ? fingerprintOf(result, this.options.bare?.resultParts) : 0;
+    const fingerprint = isCompared(result, offset)
+      ? fingerprintOf(result, this.options.bare?.resultParts)
+      : 0;
     this.sum = (this.sum + mix(mix(index, offset), fingerprint)) | 0;
   }
 
@@ -128,7 +130,9 @@ export class ReplayCheck implements ApplyCheck {
       throw cause === undefined ? error : Object.assign(error, { cause });
     }
     if (!this.hasWarned && !this.isPending) {
-      warn(`at log entry ${index}, ${fault}. The node continues, because allowReplayDifferences is set`);
+      warn(
+        `at log entry ${index}, ${fault}. The node continues, because allowReplayDifferences is set`,
+      );
     }
     this.hasWarned ||= !this.isPending;
   }

@@ -64,7 +64,6 @@ it('the marks of the replay check outlast runs that note none, unless they are d
     outcomes: { index: 3, fingerprint: 555 },
     starts: [],
     state: null,
-    impureSource: null,
   };
   for (const saved of [null, marks, marks]) {
     const store = await diskStore(optionsAt(folder));
