@@ -7,7 +7,7 @@ import type { Recovered } from '../../lib/config.js';
 import { recoveredOf } from '../../lib/config.js';
 import type { LogEntries } from '../../lib/entries.js';
 import { contains, emptyEntries, lastPosition } from '../../lib/entries.js';
-import type { LogIndex, LogPosition } from '../../lib/position.js';
+import type { LogIndex, LogPosition, Term } from '../../lib/position.js';
 import { comparePositions, origin } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
 import { unpackEntries, unpackSnapshot } from '../codec/entries.js';
@@ -31,6 +31,7 @@ import {
   openIdentity,
   openLost,
   openNumbered,
+  readNumber,
   recordKey,
   recordNumberOf,
   recordRange,
@@ -39,6 +40,7 @@ import {
   sealIdentity,
   sealNumbered,
   snapshotKey,
+  triedKey,
 } from './records.js';
 import type { ReplayMarks } from './replay-marks.js';
 import { marksOfUnmarkedLog } from './replay-marks.js';
@@ -272,7 +274,13 @@ export async function recover<C, S>(
   const entries = await replay(database, place, writer, snapshot?.position ?? origin);
   const { generation, currentTerm, votedFor } = head;
   const clusterId = (writer.clusterId = await readClusterId(database, place.where));
-  const hardState = { currentTerm, votedFor, ...(clusterId !== undefined && { clusterId }) };
+  const triedAfter = (writer.triedAfter = await readTried(database, place.where, head));
+  const hardState = {
+    currentTerm,
+    votedFor,
+    ...(clusterId !== undefined && { clusterId }),
+    ...(triedAfter !== undefined && { triedAfter }),
+  };
   const recovered = { generation, ...hardState, snapshot, entries };
   try {
     recoveredOf({ id: place.node, ...recovered });
@@ -305,6 +313,12 @@ async function readHead(database: Readable, where: string): Promise<Head> {
 async function readClusterId(database: Readable, where: string): Promise<number | undefined> {
   const sealed = await database.get(clusterIdKey);
   return sealed && openNumbered(clusterIdKey, sealed, `${where}, cluster`).number;
+}
+
+async function readTried(database: Readable, where: string, head: Head): Promise<Term | undefined> {
+  const sealed = await database.get(triedKey);
+  const saved = sealed && openNumbered(triedKey, sealed, `${where}, tried`);
+  return saved?.number === head.generation ? readNumber(saved.body) : undefined;
 }
 
 async function readSnapshot<C, S>(

@@ -8,7 +8,7 @@
 import type { StorageAction } from '../../lib/action.js';
 import type { LogEntries } from '../../lib/entries.js';
 import { contains, lastIndex } from '../../lib/entries.js';
-import type { LogIndex, LogPosition } from '../../lib/position.js';
+import type { LogIndex, LogPosition, Term } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
 import type { Codec } from '../codec/values.js';
 import { packEntries, packSnapshot } from '../codec/entries.js';
@@ -17,10 +17,12 @@ import type { Head } from './records.js';
 import {
   clusterIdKey,
   headKey,
+  numberBytes,
   recordKey,
   sealHead,
   sealNumbered,
   snapshotKey,
+  triedKey,
 } from './records.js';
 
 export type Operation =
@@ -45,6 +47,7 @@ export class LogWriter<C, S> {
   private operations: Operation[] = [];
   /** As it is saved. */
   clusterId: number | undefined;
+  triedAfter: Term | undefined;
 
   constructor(
     public head: Head,
@@ -77,6 +80,7 @@ export class LogWriter<C, S> {
   batchOf(actions: readonly Partial<StorageAction<C, S>>[], generation?: number): Operation[] {
     this.operations = [];
     this.head = { ...this.head, batch: this.head.batch + 1 };
+    const triedBefore = generation === undefined ? this.triedAfter : undefined;
     if (generation !== undefined) this.head = { ...this.head, generation };
     for (const { hardState, snapshot, entries } of actions) {
       if (snapshot) this.save(snapshot);
@@ -85,8 +89,10 @@ export class LogWriter<C, S> {
         const { currentTerm, votedFor } = hardState;
         this.head = { ...this.head, currentTerm, votedFor };
         this.saveClusterId(hardState.clusterId);
+        this.triedAfter = hardState.triedAfter;
       }
     }
+    if (this.triedAfter !== triedBefore) this.saveTried();
     this.head = { ...this.head, firstRecord: this.records[0]?.number ?? this.head.nextRecord };
     this.put(headKey, sealHead(this.head));
     return this.operations;
@@ -97,6 +103,13 @@ export class LogWriter<C, S> {
     this.clusterId = id;
     if (id === undefined) this.operations.push({ type: 'del', key: clusterIdKey });
     else this.put(clusterIdKey, sealNumbered(clusterIdKey, id, new Uint8Array(0)));
+  }
+
+  /** Each opening saves it anew, so it expires if a release without it opens the store. */
+  private saveTried(): void {
+    const { triedAfter, head } = this;
+    if (triedAfter === undefined) this.operations.push({ type: 'del', key: triedKey });
+    else this.put(triedKey, sealNumbered(triedKey, head.generation, numberBytes(triedAfter)));
   }
 
   private append(entries: LogEntries<C>): void {

@@ -5,6 +5,7 @@
  *     identity   the node and the cluster that the store belongs to
  *     head       the newest batch: its number, term and vote, and the range of live records
  *     cluster    the `clusterId` of the newest `hardState`, if that has one
+ *     tried      the generation of the head that it belongs to, and `triedAfter`
  *     snapshot   the number of its batch, and the snapshot
  *     lost       only read: the position up to which the node had lost its log
  *     committed  the index of a committed entry; it may lag or be missing
@@ -82,6 +83,7 @@ const headSchema = strictObject({
 export const identityKey: Uint8Array = textKey('identity');
 export const headKey: Uint8Array = textKey('head');
 export const clusterIdKey: Uint8Array = textKey('cluster');
+export const triedKey: Uint8Array = textKey('tried');
 export const lostKey: Uint8Array = textKey('lost');
 export const snapshotKey: Uint8Array = textKey('snapshot');
 

@@ -7,7 +7,7 @@
  *     });
  */
 import { clusterOf } from '../../lib/cluster-config.js';
-import { recoveredOf } from '../../lib/config.js';
+import { recoveredOf, triedAfterOf } from '../../lib/config.js';
 import type { LogEntry } from '../../lib/entries.js';
 import { emptyEntries, entriesOf } from '../../lib/entries.js';
 import type { LogPosition } from '../../lib/position.js';
@@ -108,6 +108,18 @@ function recoveryTests(on: On): void {
       await expectContent(backend, writes, `after a ${ending}`);
     });
   }
+
+  on('recovers the triedAfter of the last hardState, or none', async (backend) => {
+    for (const marks of [{ triedAfter: 0 }, { triedAfter: 3 }, {}]) {
+      const run = new Run(await backend.open());
+      run.persist({ hardState: { currentTerm: 3, votedFor: 'b', ...marks } });
+      await run.close();
+      const store = await backend.open();
+      await store.close();
+      const found = triedAfterOf(store.recovered);
+      if (found !== undefined) checkEqual(found, marks.triedAfter, 'triedAfter');
+    }
+  });
 
   on('recovers appends in the order of their indexes', async (backend) => {
     // Keys that are sorted as text put 100 before 99.

@@ -184,8 +184,10 @@ export class DiskLog<C> {
         }
       }
       if (hardState && content.head) {
-        const { currentTerm, votedFor } = hardState;
-        yield { type: 'head', head: { ...content.head, currentTerm, votedFor } };
+        const { cluster, node, generation, last } = content.head;
+        const { currentTerm, votedFor, triedAfter } = hardState;
+        const head = { cluster, node, generation, currentTerm, votedFor, last };
+        yield { type: 'head', head: triedAfter === undefined ? head : { ...head, triedAfter } };
       }
     }
   }

@@ -167,10 +167,14 @@ async function openStore<C, S>(
   const { snapshot, head: before, last } = content;
   const lostPosition = await readLostPosition(folder);
   const lost = lostPosition ?? origin;
-  const { currentTerm = 0, votedFor = null } = before ?? {};
+  const { currentTerm = 0, votedFor = null, triedAfter } = before ?? {};
   const { voteMarks, bound } = await openVoteMarks(folder, isCut);
   const term = Math.max(currentTerm, lost.term, bound.term);
-  const hardState = { currentTerm: term, votedFor: term > currentTerm ? null : votedFor };
+  const hardState = {
+    currentTerm: term,
+    votedFor: term > currentTerm ? null : votedFor,
+    ...(triedAfter !== undefined && { triedAfter }),
+  };
   const isBound = [last, lost].every(
     (each) => each.index === 0 || comparePositions(bound.last, each) > 0,
   );

@@ -66,11 +66,31 @@ const prefixBytes = 5;
 
 /** The commands are encoded already. Copy the bytes at once: see `packTemporary`. */
 export function packBlock(block: Block<Uint8Array>): [Uint8Array, Uint8Array] {
+  if (block.type === 'head' && block.head.triedAfter !== undefined) return packTried(block.head);
   const body = bodyOf(block);
   const prefix = Buffer.allocUnsafe(prefixBytes);
   prefix.writeUInt32BE(body.length);
   prefix[4] = types.indexOf(block.type);
   return [prefix, body];
+}
+
+/** No log ends at this index. */
+const triedIndex = Number.MAX_SAFE_INTEGER;
+
+/**
+ * Not every release reads a head with a further field. So a second head follows, whose `last` has
+ * `triedAfter` as its term: recovery uses only the `last` of the first head that it reads. A release
+ * without the field writes a plain head when it opens the store, which removes the value.
+ */
+function packTried({ triedAfter = 0, ...head }: Head): [Uint8Array, Uint8Array] {
+  const packed = (last: LogPosition): Uint8Array =>
+    Buffer.concat(packBlock({ type: 'head', head: { ...head, last } }));
+  return [packed(head.last), packed({ term: triedAfter, index: triedIndex })];
+}
+
+function unpackHead(bytes: Uint8Array): Head {
+  const head = heads.decode(bytes);
+  return head.last.index === triedIndex ? { ...head, triedAfter: head.last.term } : head;
 }
 
 function bodyOf(block: Block<Uint8Array>): Uint8Array {
@@ -94,7 +114,7 @@ export function* unpackBlocks<C>(body: Uint8Array, commands: Codec<C>): Generato
     at = begin + view.getUint32(at);
     const bytes = body.subarray(begin, at);
     if (type === undefined || at > body.length) throw new DecodeError('an invalid block');
-    if (type === 'head') yield { type, head: heads.decode(bytes) };
+    if (type === 'head') yield { type, head: unpackHead(bytes) };
     else if (type === 'entries') yield { type, entries: unpackEntries(bytes, commands) };
     else yield { type, snapshot: unpackSnapshot(bytes, snapshotFiles) };
   }
