@@ -12,7 +12,7 @@ import { neverPriority } from '../../lib/config.js';
 import { validateNodeId } from '../../lib/cluster-config.js';
 import type { LogEntries } from '../../lib/entries.js';
 import { lastIndex, termAt, truncate } from '../../lib/entries.js';
-import type { Message } from '../../lib/message.js';
+import type { AppendEntriesCall, Message } from '../../lib/message.js';
 import type { LogIndex, NodeId, Term } from '../../lib/position.js';
 import { entriesOfFields, fieldsOf, fieldsOfEntries, naturalOf, positionOf } from './entries.js';
 import { DecodeError, pack, packTemporary, unpackList } from './message-pack.js';
@@ -45,6 +45,9 @@ const noEntries = new Uint8Array(0);
  * the message has exactly the fields of its kind, with terms and indexes as safe integers from 0
  * and valid node ids and entries. It does not check whether the fields fit each other or this
  * node's log: the consensus core does.
+ *
+ * A call keeps its `triedAfter` and `initialDigest` only if it has a `clusterId`. A cluster without
+ * one may have members that can't decode them.
  *
  * `allocate` returns the array for an encoded message. `encode` overwrites all of its bytes.
  *
@@ -131,7 +134,7 @@ function headerOf(message: Message): readonly (string | number | boolean)[] {
     case 'requestVoteReply':
       return [...common, message.voteGranted, ...copyMarkOf(message)];
     case 'appendEntriesCall':
-      return [...common, message.round, message.commitIndex];
+      return [...common, message.round, message.commitIndex, ...triedListOf(message)];
     case 'appendEntriesReply': {
       const { round, generation, priority, refused, lastPosition } = message;
       const { term: lastTerm, index } = lastPosition;
@@ -181,9 +184,22 @@ function messageOf<C>(
       return { type: 'requestVoteReply', from, term, voteGranted: booleanOf(granted), ...mark };
     }
     case kindOf.appendEntriesCall: {
-      const [round, commitIndex] = fieldsOf(own, 2).map(naturalOf) as [number, number];
-      const entries = unpackReceived(rest, commands, keep);
-      return { type: 'appendEntriesCall', from, term, round, commitIndex, entries };
+      const numbers = fieldsOf(own, Math.max(2, Math.min(own.length, 4))).map(naturalOf);
+      const [round, commitIndex, triedAfter, initialDigest] = numbers as [
+        number,
+        number,
+        ...number[],
+      ];
+      return {
+        type: 'appendEntriesCall',
+        from,
+        term,
+        round,
+        commitIndex,
+        entries: unpackReceived(rest, commands, keep),
+        ...(triedAfter !== undefined && { triedAfter }),
+        ...(initialDigest !== undefined && { initialDigest }),
+      };
     }
     case kindOf.appendEntriesReply: {
       const [round, generation, priority, refused, indexTerm, index] = fieldsOf(own, 6);
@@ -215,6 +231,11 @@ function messageOf<C>(
     default:
       throw new DecodeError('a message of an unknown kind');
   }
+}
+
+function triedListOf({ clusterId, triedAfter, initialDigest }: AppendEntriesCall): number[] {
+  if (clusterId === undefined || triedAfter === undefined) return [];
+  return initialDigest === undefined ? [triedAfter] : [triedAfter, initialDigest];
 }
 
 /** A further field, so that a node that lacks the rule for copies drops the vote. */

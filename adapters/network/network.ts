@@ -87,7 +87,8 @@ export function networkOperator<C, S>(
 
 /**
  * Encodes messages without their `clusterId`, which not every member can decode. The transport
- * carries the id in its handshake or envelope instead, where such a member ignores it.
+ * carries the id in its handshake or envelope instead, where such a member ignores it. The
+ * fields of `tried-note.ts` are left out with the id.
  */
 export function withoutClusterId<C>(codec: Codec<Message<C>>): Codec<Message<C>> {
   return {

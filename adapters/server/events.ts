@@ -2,7 +2,7 @@
 import type { Role } from '../../lib/action.js';
 import type { LogIndex, NodeId, Term } from '../../lib/position.js';
 import type { NetworkEvent } from '../network/network.js';
-import { protocolVersion } from '../network/websocket/handshake.js';
+import { oldestProtocolVersion } from '../network/websocket/handshake.js';
 import type { UnreachablePeer } from '../replica/duties/address-book.js';
 import { conflictNotice, timeoutOption } from './monitoring/verdict.js';
 import { refusalOf } from '../replica/older-members.js';
@@ -157,7 +157,7 @@ function reasonText(reason: string): string {
     return 'it was founded, restored or recovered separately. Check the addresses and --data';
   }
   if (reason === 'version') {
-    return `the other node does not support protocol ${protocolVersion}. Upgrade the older node`;
+    return `the other node does not support protocol ${oldestProtocolVersion}. Upgrade the older node`;
   }
   if (reason !== 'initialVoters') return reason;
   return 'its initial members differ. Start all nodes of a new cluster with the same --peers';

@@ -34,6 +34,7 @@ import type {
   Role,
   Snapshot,
   TimeoutNow,
+  Trial,
 } from '../../lib/index.js';
 import { clusterOf, origin } from '../../lib/index.js';
 
@@ -112,6 +113,19 @@ export function proposed(proposal: number, ...commands: readonly string[]): Test
   return { type: 'proposed', proposal, commands };
 }
 
+/** Commands that have succeeded at this place of the log. */
+export function proposedAt(
+  proposal: number,
+  trial: Trial,
+  ...commands: readonly string[]
+): TestInput {
+  return { type: 'proposed', proposal, commands, trial };
+}
+
+export function trialsBegun(initialDigest?: number): TestInput {
+  return { type: 'trialsBegun', ...(initialDigest !== undefined && { initialDigest }) };
+}
+
 export function configProposed(proposal: number, config: ClusterConfig): TestInput {
   return { type: 'configProposed', proposal, config };
 }
@@ -169,9 +183,20 @@ export function call(
     terms = [] as readonly number[],
     entries = entriesAfter(prev, terms),
     commit = 0,
+    triedAfter = undefined as number | undefined,
+    initialDigest = undefined as number | undefined,
   } = {},
 ): AppendEntriesCall<string> {
-  return { type: 'appendEntriesCall', from, term, round, commitIndex: commit, entries };
+  return {
+    type: 'appendEntriesCall',
+    from,
+    term,
+    round,
+    commitIndex: commit,
+    entries,
+    ...(triedAfter !== undefined && { triedAfter }),
+    ...(initialDigest !== undefined && { initialDigest }),
+  };
 }
 
 export function reply(
@@ -206,17 +231,24 @@ export const timer = (role: Role): TestAction => ({ type: 'setElectionTimeout', 
 export const apply = (entries: LogEntries<string>): TestAction => ({ type: 'apply', entries });
 export const committed = (commitIndex: number): TestAction => ({ type: 'committed', commitIndex });
 
-/** `vote` is [currentTerm, votedFor]. */
+/** `vote` is [currentTerm, votedFor], and `triedAfter` if the node has one. */
 export function persist(
   sequence: number,
   what: {
-    vote?: readonly [number, string | null];
+    vote?: readonly [number, string | null, number?];
     entries?: LogEntries<string>;
     snapshot?: Snapshot<string>;
   },
 ): TestAction {
   const { vote: saved, entries = null, snapshot = null } = what;
-  const hardState = saved === undefined ? null : { currentTerm: saved[0], votedFor: saved[1] };
+  const hardState =
+    saved === undefined
+      ? null
+      : {
+          currentTerm: saved[0],
+          votedFor: saved[1],
+          ...(saved[2] !== undefined && { triedAfter: saved[2] }),
+        };
   return { type: 'persist', sequence, hardState, entries, snapshot };
 }
 

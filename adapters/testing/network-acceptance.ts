@@ -69,6 +69,21 @@ function messageAcceptance<C, S>(on: (name: string, body: Body<C, S>) => void): 
     });
   }
 
+  on('a call arrives with its own triedAfter, or without one', async (harness) => {
+    const [a, b] = [harness.start('a'), harness.start('b')];
+    for (const marks of [{ triedAfter: 0, initialDigest: 2 ** 32 - 1 }, { triedAfter: 4 }, {}]) {
+      const plain = harness.append('a', 1);
+      const message = { ...plain, ...marks };
+      const find = () => b.messages().find((each) => 'round' in each && each.round === plain.round);
+      await harness.until(() => {
+        a.act({ type: 'sendMessage', to: 'b', message });
+        return find() !== undefined;
+      }, 'the call arrives');
+      const received = find() as typeof plain;
+      checkEqual(received, 'triedAfter' in received ? message : plain, 'the call');
+    }
+  });
+
   on('a broadcast reaches every receiver, each with a copy of its own', async (harness) => {
     const [a, b, c] = [harness.start('a'), harness.start('b'), harness.start('c')];
     const message = harness.append('a', 1);

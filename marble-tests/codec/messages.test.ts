@@ -5,9 +5,10 @@ import { describe, expect, it } from 'vitest';
 import type { Codec } from '../../adapters/codec/values.js';
 import { byteCodec, DecodeError, valueCodec } from '../../adapters/codec/values.js';
 import { messageCodec } from '../../adapters/codec/messages.js';
+import { call } from '../../adapters/testing/alphabet.js';
 import type { LogEntries, LogEntry } from '../../lib/entries.js';
 import { emptyEntries, entriesOf } from '../../lib/entries.js';
-import type { Message } from '../../lib/message.js';
+import type { AppendEntriesCall, Message } from '../../lib/message.js';
 import { origin } from '../../lib/position.js';
 
 const codec = messageCodec(byteCodec);
@@ -214,6 +215,22 @@ describe('messageCodec', () => {
       decoded(frame(pack([9, 'a', 1, true, 1, 1]), Uint8Array.from(pack(voters))));
     expect(notice(['a'])).toMatchObject({ reason: 'emptied', voters: ['a'] });
     for (const each of ['a', [''], [7], [['a']], null]) expect(notice(each)).toBeUndefined();
+  });
+
+  it('keeps the triedAfter and initialDigest of a call only beside a clusterId', () => {
+    const plain = call('a', 3) as AppendEntriesCall<never>;
+    for (const marks of [{ triedAfter: 0 }, { triedAfter: 2, initialDigest: 2 ** 32 - 1 }]) {
+      const marked = { ...plain, ...marks, clusterId: 7 };
+      expect(codec.decode(codec.encode(marked))).toStrictEqual(marked);
+      expect(codec.encode({ ...plain, ...marks })).toEqual(codec.encode(plain));
+    }
+    const entries = Uint8Array.from(pack([0, 0, 0, [], [], null]));
+    const withFields = (...rest: unknown[]) =>
+      decoded(frame(pack([67, 'a', 3, 7, 1, 0, ...rest]), entries));
+    expect(withFields(1, 2)).toMatchObject({ triedAfter: 1, initialDigest: 2 });
+    for (const rest of [[-1], [null, 2], [1, '2'], [1, 2, 3]]) {
+      expect(withFields(...rest)).toBeUndefined();
+    }
   });
 
   it('refuses negative zero', () => {

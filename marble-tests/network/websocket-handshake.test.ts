@@ -30,9 +30,9 @@ describe('a handshake', () => {
 
   it('of a newer version is answered with the version of this node', async () => {
     const { servers } = await open();
-    const client = new Client(servers, ['rxraft', 3, ...hello.slice(2), 'a new field']);
+    const client = new Client(servers, ['rxraft', 4, ...hello.slice(2), 'a new field']);
     await until(() => client.received.length > 0, 'the welcome');
-    expect(client.received).toEqual(['["rxraft",2,"ours","a"]']);
+    expect(client.received).toEqual(['["rxraft",3,"ours","a"]']);
   });
 
   it('tells the peer where others reach the node, which may have moved', async () => {

@@ -34,7 +34,7 @@ export function networkOnChannels<C, S>(
     const detach = streams.attach(sender);
     return {
       send: (to, bytes, message) => {
-        sender.clusterId = message.clusterId;
+        sender.onMessage(message);
         twins.onSent(message);
         sender.sendMessage(to, bytes, message);
       },

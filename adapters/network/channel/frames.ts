@@ -19,6 +19,7 @@ export interface Envelope {
   readonly rxraft: typeof frameVersion;
   readonly cluster: string;
   readonly from: NodeId;
+  /** The last item may be a note of `tried-note.ts`, for the calls in this frame. */
   readonly to: readonly NodeId[];
   /** The sender's `clusterId` plus `clusterIdOffset`. A lower number is not used. */
   readonly voters?: number;

@@ -7,6 +7,7 @@ import { messageCodec } from '../../codec/messages.js';
 import { errorMessage } from '../../errors.js';
 import type { DropCause, NetworkEvent } from '../network.js';
 import { withClusterId } from '../network.js';
+import { decodeNote, withNote } from '../tried-note.js';
 import type { Content, Envelope } from './frames.js';
 import { clusterIdOffset, frameOf, validateFrame } from './frames.js';
 import type { Channel, ChannelSettings, PeerChannel } from './options.js';
@@ -119,7 +120,7 @@ function frameReader<C, S>(
   const codec = messageCodec(commands);
 
   const inputOf = (frame: Envelope & Payload): NetworkInput<C, S> | Drop => {
-    const { from, bytes, voters = 0 } = frame;
+    const { from, to, bytes, voters = 0 } = frame;
     const limit = frame.type === 'message' ? maxFrameBytes : maxSnapshotBytes;
     if (bytes.length > limit) return { reason: 'tooLarge', cause: `${bytes.length} bytes` };
     try {
@@ -128,7 +129,8 @@ function frameReader<C, S>(
         return { type: 'snapshotReceived', from, term: frame.term, snapshot };
       }
       const clusterId = voters >= clusterIdOffset ? voters - clusterIdOffset : undefined;
-      const message = withClusterId(codec.decode(bytes), clusterId);
+      const note = decodeNote(to.at(-1) ?? '');
+      const message = withNote(withClusterId(codec.decode(bytes), clusterId), note);
       if (message.from === from) return { type: 'received', message };
       return { reason: 'foreignSender', cause: `the sender is ${message.from}` };
     } catch (error) {

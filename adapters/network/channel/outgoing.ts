@@ -15,8 +15,10 @@ import {
   timeout,
   timer,
 } from 'rxjs';
+import type { Message } from '../../../lib/message.js';
 import type { NodeId } from '../../../lib/position.js';
 import type { NetworkEvent, UnsentReason } from '../network.js';
+import { encodeNote } from '../tried-note.js';
 import type { Content, Envelope } from './frames.js';
 import { clusterIdOffset, frameVersion } from './frames.js';
 import type { Channel, ChannelSettings, PeerChannel } from './options.js';
@@ -25,7 +27,9 @@ export class ChannelSender {
   /** Emits the peer whenever a part from it or to it has arrived. */
   readonly progress$ = new Subject<NodeId>();
   /** That of the latest message. */
-  clusterId: number | undefined;
+  private clusterId: number | undefined;
+  /** That of the latest call, until a message has a later term. */
+  private note = { term: 0, text: '' };
   /** The channel to all nodes. */
   private shared: PeerChannel | null = null;
   private readonly channels = new Map<NodeId, PeerChannel>();
@@ -49,6 +53,14 @@ export class ChannelSender {
     // What was sent on the channel before will not be answered.
     for (const to of this.windows.keys()) if (this.channelTo(to) === channel) this.reset(to);
     this.post(channel, [], { type: 'hello' });
+  }
+
+  /** Call it before the message is sent: the envelope carries some of its fields. */
+  onMessage(message: Message): void {
+    const { term } = message;
+    this.clusterId = message.clusterId;
+    if (message.type === 'appendEntriesCall') this.note = { term, text: encodeNote(message) };
+    else if (term > this.note.term) this.note = { term, text: '' };
   }
 
   nextAsk(): number {
@@ -127,11 +139,12 @@ export class ChannelSender {
   /** Returns false if the channel is closed. */
   post(channel: Channel, to: readonly NodeId[], content: Content): boolean {
     const { cluster, id } = this.settings;
+    const hasNote = this.note.text !== '' && ['message', 'part'].includes(content.type);
     const envelope: Envelope = {
       rxraft: frameVersion,
       cluster,
       from: id,
-      to,
+      to: hasNote ? [...to, this.note.text] : to,
       ...(this.clusterId !== undefined && { voters: this.clusterId + clusterIdOffset }),
     };
     try {

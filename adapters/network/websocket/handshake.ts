@@ -3,8 +3,8 @@
  * which cluster, and for what use. Control frames are text, messages and snapshot chunks are
  * binary.
  *
- *     dials      ["rxraft", 2, cluster, from, to, use, token, voters, lineage?, run?, clusterId?]
- *     accepts    ["rxraft", 2, cluster, id]
+ *     dials      ["rxraft", 3, cluster, from, to, use, token, voters, lineage?, run?, clusterId?]
+ *     accepts    ["rxraft", 3, cluster, id]
  *     rejects    ["refused", reason], and closes
  *
  * The version comes first, so that another version is recognized whatever follows. The path of the
@@ -26,12 +26,17 @@ import type { Run } from '../runs.js';
  * The hello carries the sender's newest version, and the welcome the lower of the two nodes'. So
  * later versions must keep the fields of the hello, and may only add to its end.
  */
-export const protocolVersion = 2;
+export const protocolVersion = 3;
+
+/** It lacks the text frames with the notes of `tried-note.ts`. */
+export const oldestProtocolVersion = 2;
 
 /** Each connection has one use, so that a long snapshot never delays a heartbeat. */
 export type Use = 'messages' | 'snapshot';
 
 export interface Hello {
+  /** The sender's newest version, if that is older than this node's. */
+  readonly version?: number;
   readonly cluster: string;
   readonly from: NodeId;
   readonly to: NodeId;
@@ -67,7 +72,8 @@ const helloSchema = v.looseTuple([
 const natural = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const lineageSchema = v.object({ incarnation: natural, history: v.nullable(text) });
 const runSchema = v.object({ id: natural, startedAt: natural, ageMs: natural });
-const welcomeSchema = v.strictTuple([v.literal(name), v.literal(protocolVersion), text, nodeId]);
+const knownVersion = v.picklist([oldestProtocolVersion, protocolVersion]);
+const welcomeSchema = v.strictTuple([v.literal(name), knownVersion, text, nodeId]);
 const faults = {
   malformed: 'malformed',
   version: 'version',
@@ -105,11 +111,12 @@ export function encodeHello(hello: Hello): string {
 
 export function decodeHello(frame: Uint8Array, isBinary: boolean): Hello | HandshakeFault {
   const json = decodeControlFrame(frame, isBinary);
-  if (versionOf(json) < protocolVersion) return 'version';
+  if (versionOf(json) < oldestProtocolVersion) return 'version';
   const parsed = v.safeParse(helloSchema, json);
   if (!parsed.success) return 'malformed';
-  const [, , cluster, from, to, use, token, voters, lineage, run, clusterId] = parsed.output;
+  const [, version, cluster, from, to, use, token, voters, lineage, run, clusterId] = parsed.output;
   return {
+    ...(version < protocolVersion && { version }),
     cluster,
     from,
     to,
@@ -142,8 +149,8 @@ function isSameSecret(a: string, b: string): boolean {
   return timingSafeEqual(digest(a), digest(b));
 }
 
-export function encodeWelcome(cluster: string, id: NodeId): string {
-  return JSON.stringify([name, protocolVersion, cluster, id]);
+export function encodeWelcome(cluster: string, id: NodeId, version = protocolVersion): string {
+  return JSON.stringify([name, version, cluster, id]);
 }
 
 export function encodeRejection(fault: HandshakeFault): string {
@@ -159,12 +166,17 @@ export function validateWelcome(
   const json = decodeControlFrame(frame, isBinary);
   const rejection = v.safeParse(rejectionSchema, json);
   if (rejection.success) return rejection.output[1];
-  if (versionOf(json) !== protocolVersion) return 'version';
+  if (!v.is(knownVersion, versionOf(json))) return 'version';
   const parsed = v.safeParse(welcomeSchema, json);
   if (!parsed.success) return 'malformed';
   const [, , cluster, id] = parsed.output;
   if (cluster !== hello.cluster) return 'cluster';
   return id === hello.to ? null : 'receiver';
+}
+
+/** Whether the node that has sent this valid welcome reads the notes of `tried-note.ts`. */
+export function readsNotes(welcome: Uint8Array): boolean {
+  return versionOf(decodeControlFrame(welcome, false)) > oldestProtocolVersion;
 }
 
 /** A frame without a version counts as one of this version, and is then malformed. */

@@ -22,12 +22,19 @@ import { DecodeError } from '../../codec/message-pack.js';
 import { errorMessage } from '../../errors.js';
 import type { DropCause, HandshakeFault } from '../network.js';
 import { withClusterId } from '../network.js';
+import type { TriedNote } from '../tried-note.js';
+import { decodeNote, withNote } from '../tried-note.js';
 import type { Connection } from './arrival.js';
 import { arrivalOf } from './arrival.js';
 import { pulse } from './connection.js';
 import type { Group } from './group.js';
 import type { Hello, Use } from './handshake.js';
-import { announcedAddress, encodeWelcome, validateHello } from './handshake.js';
+import {
+  announcedAddress,
+  encodeWelcome,
+  maxControlFrameBytes,
+  validateHello,
+} from './handshake.js';
 import type { OpenedSocket, PeerSocket, Settings } from './options.js';
 import { SnapshotConnection, SnapshotReceiver } from './snapshot.js';
 import { socketCodec } from './socket-codec.js';
@@ -118,7 +125,7 @@ interface Shared<S> {
 /** Everything that arrives after the handshake. */
 function inputsOf<C, S>(
   { socket, request }: Connection,
-  { from, use, clusterId }: Hello,
+  { from, use, clusterId, version }: Hello,
   caller: Caller,
   { newest, receiver }: Shared<S>,
   settings: Settings<C, S>,
@@ -148,7 +155,7 @@ function inputsOf<C, S>(
     });
     const pulse$ = pulse(socket, request.socket, settings, () => settings.isPatient(from));
     subscriber.add(pulse$.subscribe({ error: complete }));
-    socket.send(encodeWelcome(cluster, id));
+    socket.send(encodeWelcome(cluster, id, version));
     report({ type: 'accepted', from, address: announcedAddress(request.url) });
   });
 }
@@ -167,12 +174,17 @@ function messageReader<C, S>(
 ): OnFrame {
   // A socket of another library may read the next frame into the same buffer.
   const codec = (socket instanceof WebSocket ? socketCodec : messageCodec)(settings.commands);
+  let note: TriedNote | null = null;
   return ([frame, isBinary]) => {
-    if (!isBinary) return drop('malformed', 'a text frame instead of a message');
+    if (!isBinary) {
+      note = frame.length > maxControlFrameBytes ? null : decodeNote(frame.toString());
+      const isValid = note !== null || frame.length === 0;
+      return isValid ? undefined : drop('malformed', 'a text frame instead of a message');
+    }
     if (frame.length > settings.maxFrameBytes) return drop('tooLarge', `${frame.length} bytes`);
     let message: Message<C>;
     try {
-      message = withClusterId(codec.decode(frame), clusterId);
+      message = withNote(withClusterId(codec.decode(frame), clusterId), note);
     } catch (error) {
       return drop('malformed', errorMessage(error));
     }

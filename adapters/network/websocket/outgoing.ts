@@ -21,8 +21,19 @@ import type { UnsentReason } from '../network.js';
 import { backoffMs } from '../network.js';
 import { openSocket, pulse } from './connection.js';
 import type { Use } from './handshake.js';
-import { announcingPath, encodeHello, maxControlFrameBytes, validateWelcome } from './handshake.js';
+import {
+  announcingPath,
+  encodeHello,
+  maxControlFrameBytes,
+  readsNotes,
+  validateWelcome,
+} from './handshake.js';
 import type { LinkSettings } from './options.js';
+
+export interface Dialled {
+  readonly socket: WebSocket;
+  readonly readsNotes: boolean;
+}
 
 /**
  * Dials a peer. Emits the socket once, after the handshake. Errors if the connection fails, is
@@ -38,10 +49,10 @@ export function dial(
   use: Use,
   settings: LinkSettings,
   clusterId?: number,
-): Observable<WebSocket> {
+): Observable<Dialled> {
   const { cluster, id, token, tls, voters, run, handshakeTimeoutMs, scheduler } = settings;
   const hello = { cluster, from: id, to, use, token, voters, lineage: settings.lineage?.own() };
-  return new Observable<readonly [WebSocket, Socket | undefined]>((subscriber) => {
+  return new Observable<readonly [Dialled, Socket | undefined]>((subscriber) => {
     const socket = openSocket(`${address}${announcingPath(settings.address)}`, [], tls?.dial(to), {
       perMessageDeflate: false,
       maxPayload: maxControlFrameBytes,
@@ -67,17 +78,17 @@ export function dial(
       const fault = validateWelcome(hello, data as Buffer, isBinary);
       if (fault === 'duplicate') run?.end();
       if (fault !== null) fail(`refused: ${fault}`);
-      else subscriber.next([socket, wire]);
+      else subscriber.next([{ socket, readsNotes: readsNotes(data as Buffer) }, wire]);
     });
     return () => {
       limit.unsubscribe();
       socket.terminate();
     };
   }).pipe(
-    switchMap(([socket, wire]) =>
+    switchMap(([dialled, wire]) =>
       merge(
-        of(socket),
-        pulse(socket, wire, settings, () => settings.isPatient(to)),
+        of(dialled),
+        pulse(dialled.socket, wire, settings, () => settings.isPatient(to)),
       ),
     ),
   );
@@ -90,9 +101,9 @@ export interface PeerLink {
   /**
    * Sends a message now, or drops and reports it: Raft repeats its messages, and a newer one is
    * worth more than a late one. Only while the connection is being opened, the newest message
-   * waits.
+   * waits. A call has a `note`, which precedes it if the connection has not had it last.
    */
-  readonly send: (message: Uint8Array) => void;
+  readonly send: (message: Uint8Array, note?: string) => void;
   /** Skips the reconnect delay. */
   readonly connect: () => void;
   readonly close: () => void;
@@ -116,6 +127,10 @@ export function peerLink(
   let isDialling = false;
   let socket: WebSocket | null = null;
   let waiting: Uint8Array | null = null;
+  /** That of the newest call. */
+  let note = '';
+  /** The last one on this socket. Null if the peer reads none. */
+  let sentNote: string | null = null;
 
   const unsent = (reason: UnsentReason): void => report({ type: 'unsent', to, reason });
   const setWaiting = (message: Uint8Array | null): void => {
@@ -139,14 +154,16 @@ export function peerLink(
   };
   const write = (open: WebSocket, message: Uint8Array): void => {
     const reason = validateSending(open, message, settings);
-    if (reason === null) open.send(message);
-    else unsent(reason);
+    if (reason !== null) return unsent(reason);
+    if (sentNote !== null && sentNote !== note) open.send((sentNote = note));
+    open.send(message);
   };
   const subscription = dialled$
     .pipe(retry({ delay: onLost, resetOnSuccess: true }))
-    .subscribe((open) => {
+    .subscribe(({ socket: open, readsNotes }) => {
       isDialling = false;
       socket = open;
+      sentNote = readsNotes ? '' : null;
       report({ type: 'connected', to, address });
       if (waiting !== null) write(open, waiting);
       waiting = null;
@@ -155,7 +172,8 @@ export function peerLink(
     get address() {
       return isDialling || socket !== null ? address : null;
     },
-    send: (message) => {
+    send: (message, noteOfCall = note) => {
+      note = noteOfCall;
       if (socket !== null) return write(socket, message);
       isWanted = true;
       wanted$.next(true);

@@ -84,7 +84,7 @@ export function transferSnapshot<C, S>(
       throw error;
     }
     return dial(to, address, 'snapshot', settings).pipe(
-      switchMap((socket) => upload(socket, install, outgoing, settings)),
+      switchMap(({ socket }) => upload(socket, install, outgoing, settings)),
     );
   }).pipe(
     timeout({ each, scheduler, with: onStalled }),

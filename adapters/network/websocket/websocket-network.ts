@@ -18,6 +18,7 @@ import type { Codec } from '../../codec/values.js';
 import type { Reports } from '../lasting-faults.js';
 import { withWarnings } from '../lasting-faults.js';
 import { networkOperator, withoutClusterId } from '../network.js';
+import { encodeNote } from '../tried-note.js';
 import { runsTwice } from '../runs.js';
 import { Group, joinServer, serverOfSockets } from './group.js';
 import { acceptor } from './incoming.js';
@@ -147,9 +148,10 @@ function peerLinks<C, S>(settings: Settings<C, S>): Pick<Transport<C, S>, 'send'
     send: (to, bytes, message) => {
       if (message.clusterId !== clusterId) closeLinks();
       ({ clusterId } = message);
+      const note = message.type === 'appendEntriesCall' ? encodeNote(message) : undefined;
       for (const each of to) {
         const link = linkTo(each);
-        if (typeof link === 'object') link.send(bytes);
+        if (typeof link === 'object') link.send(bytes, note);
         else settings.report({ type: 'unsent', to: each, reason: link });
       }
     },
