@@ -2,7 +2,7 @@
 import type { Action, StorageAction } from '../../lib/action.js';
 import type { LogEntries } from '../../lib/entries.js';
 import { lastIndex } from '../../lib/entries.js';
-import type { ClockGap, Input } from '../../lib/input.js';
+import type { ClockGap, Input, Trial } from '../../lib/input.js';
 import type { AppendEntriesCall, AppendEntriesReply, Message } from '../../lib/message.js';
 import type { LogPosition } from '../../lib/position.js';
 import type { TextWriter } from './text-writer.js';
@@ -24,6 +24,7 @@ export function writeInput<C>(json: TextWriter, input: Input<C>, sizeOf: SizeOf<
     case 'proposed':
       json.add`{"type":"proposed","proposal":${input.proposal},"commands":`;
       writeSizes(json, input.commands, sizeOf);
+      if (input.trial !== undefined) writeTrial(json, input.trial);
       return json.add`}`;
     case 'received': {
       const { message } = input;
@@ -37,6 +38,12 @@ export function writeInput<C>(json: TextWriter, input: Input<C>, sizeOf: SizeOf<
     default:
   }
   json.add([JSON.stringify(withoutValues(input, sizeOf))]);
+}
+
+function writeTrial(json: TextWriter, { position, follows }: Trial): void {
+  json.add`,"trial":{"position":{"term":${position.term},"index":${position.index}}`;
+  if (follows === undefined) json.add`}`;
+  else json.add`,"follows":${follows}}`;
 }
 
 function writeReply(json: TextWriter, reply: AppendEntriesReply): void {
@@ -55,13 +62,15 @@ function endMessage(json: TextWriter, { clusterId }: Message): void {
 }
 
 function writeCall<C>(json: TextWriter, call: AppendEntriesCall<C>, sizeOf: SizeOf<C>): void {
-  const { from, term, round, commitIndex } = call;
+  const { from, term, round, commitIndex, triedAfter, initialDigest } = call;
   const { prevPosition: prev, length, commands } = call.entries;
   json.add`{"type":"received","message":{"type":"appendEntriesCall","from":"${from}",\
 "term":${term},"round":${round},"commitIndex":${commitIndex},"entries":{"terms":[],"configs":[],\
 "prevPosition":{"term":${prev.term},"index":${prev.index}},"length":${length},"commands":`;
   writeSizes(json, commands, sizeOf);
   json.add`}`;
+  if (triedAfter !== undefined) json.add`,"triedAfter":${triedAfter}`;
+  if (initialDigest !== undefined) json.add`,"initialDigest":${initialDigest}`;
   endMessage(json, call);
 }
 
