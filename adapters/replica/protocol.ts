@@ -131,6 +131,11 @@ export type ReplicaUpdate =
       readonly type: 'entries';
       readonly index: LogIndex;
       readonly batches: readonly CommandBatch[];
+      /**
+       * The `StateDigest` at `index`. Null: a later update has one, and the client waits for it.
+       * Undefined: this node sends none.
+       */
+      readonly digest?: number | null;
     };
 
 export type QueryRequest = Extract<NodeRequest, { type: 'query' }>;
@@ -348,7 +353,7 @@ function fieldsOfAnswer(answer: NodeAnswer): readonly unknown[] {
       return version === 1 ? [3, index, piece, isLast] : [10, index, piece, isLast, version];
     }
     case 'entries':
-      return [4, answer.index, ...answer.batches.flatMap(fieldsOfBatch)];
+      return [4, answer.index, ...answer.batches.flatMap(fieldsOfBatch), ...fieldsOfDigest(answer)];
     case 'membersChanged':
       return [5];
     case 'changeRefused':
@@ -412,7 +417,7 @@ function answerOf([kind, first, ...fields]: readonly unknown[]): NodeAnswer {
       const isLast = fields[1] === true;
       return { type: 'snapshot', index: first, piece: new Uint8Array(second), isLast, version };
     }
-    if (kind === 4) return { type: 'entries', index: first, batches: batchesOf(fields) };
+    if (kind === 4) return entriesOf(first, batchesOf(fields));
     if (kind === 9) return { type: 'snapshotTaken', index: first };
   }
   throw new DecodeError('the answer has an unknown kind or invalid fields');
@@ -434,6 +439,19 @@ export function validateVoters(voters: readonly NodeId[]): string | null {
 
 function fieldsOfBatch({ index, term, commands }: CommandBatch): readonly unknown[] {
   return [index, term, commands];
+}
+
+/** An empty batch at index 0, which a client that knows no digests skips. */
+function fieldsOfDigest({ digest }: EntriesUpdate): readonly unknown[] {
+  if (digest === undefined) return [];
+  return fieldsOfBatch({ index: 0, term: digest === null ? 0 : digest + 1, commands: [] });
+}
+
+function entriesOf(index: LogIndex, batches: readonly CommandBatch[]): EntriesUpdate {
+  const last = batches.at(-1);
+  if (last?.index !== 0) return { type: 'entries', index, batches };
+  const digest = last.term === 0 ? null : last.term - 1;
+  return { type: 'entries', index, batches: batches.slice(0, -1), digest };
 }
 
 /** Throws a DecodeError. */

@@ -20,6 +20,8 @@ import type { ChangeEncoding, ChangeSource } from './requests/changes.js';
 import { streamChanges } from './requests/changes.js';
 import { memoryOf } from './recent-commands.js';
 import type { StatusTracker } from './status.js';
+import type { DigestAt } from './watched-digest.js';
+import { WatchedDigest } from './watched-digest.js';
 
 export interface WatchSource extends ChangeSource {
   /** The state at `appliedIndex`, in pieces. */
@@ -28,6 +30,8 @@ export interface WatchSource extends ChangeSource {
   version(): number;
   /** After this many bytes of commands during one snapshot, the node sends only the pieces. */
   readonly maxBacklogBytes: number;
+  /** Undefined: clients can't check their state. */
+  readonly digest?: WatchedDigest | undefined;
 }
 
 /** The node that answers. */
@@ -89,10 +93,20 @@ function changesFor(
     snapshot: () => machine.snapshot(false),
     version: () => machine.format.version(),
     maxBacklogBytes: 128 << 20,
+    digest: digestOf(node, machine),
   };
   if (request.type === 'watch') return replicaUpdates(source, request.after, signal);
   const { queries } = machine;
   return 'refusal' in queries ? null : asAnswers(queries.subscribe(request.query, source, signal));
+}
+
+const digests = new WeakMap<Machine, WatchedDigest>();
+
+function digestOf(node: Answering['node'], machine: Machine): WatchedDigest | undefined {
+  if (machine.watchedState !== undefined && !digests.has(machine)) {
+    digests.set(machine, new WatchedDigest(node, () => machine.watchedState?.()));
+  }
+  return digests.get(machine);
 }
 
 function readOn({ client }: Answering['node']): Promise<null> {
@@ -117,7 +131,7 @@ async function* backupOf(
 const updateBytes = 256 << 10;
 
 /** The updates after the index `after`. Null: a snapshot first. */
-export function replicaUpdates(
+export async function* replicaUpdates(
   source: WatchSource,
   after: LogIndex | null,
   signal: AbortSignal,
@@ -125,18 +139,46 @@ export function replicaUpdates(
 ): AsyncGenerator<ReplicaUpdate> {
   // The index tells a client that is ahead of this node to try another one.
   const idle = (seen: LogIndex): ReplicaUpdate => {
-    return { type: 'entries', index: Math.min(seen, source.appliedIndex), batches: [] };
+    const index = Math.min(seen, source.appliedIndex);
+    return { type: 'entries', index, batches: [], ...(source.digest && { digest: null }) };
   };
+  const next = nextEntries(source);
   const encoding: ChangeEncoding<ReplicaUpdate> = {
     first: (seen) => (seen >= source.appliedIndex ? idle(seen) : null),
     current: () => snapshotWithBacklog(source),
     changes: (seen) => {
-      const update = seen < source.appliedIndex ? entriesAfter(source, seen) : null;
+      const update = next(seen);
       return update && { index: update.index, update };
     },
     idle,
   };
-  return streamChanges(source, encoding, after ?? -1, signal, idleMs);
+  source.digest?.open();
+  try {
+    yield* streamChanges(source, encoding, after ?? -1, signal, idleMs);
+  } finally {
+    source.digest?.close();
+  }
+}
+
+/**
+ * Makes the next entries for one client. They lead up to the index of a digest, and the last update
+ * has it. That index stays fixed meanwhile, so a client that is always behind gets digests too.
+ */
+function nextEntries(source: WatchSource): (seen: LogIndex) => EntriesUpdate | null {
+  const { digest } = source;
+  if (digest === undefined) {
+    return (seen) => (seen < source.appliedIndex ? entriesAfter(source, seen) : null);
+  }
+  let target: DigestAt | null = null;
+  let checked: LogIndex = -1;
+  return (seen) => {
+    if (target === null || target.index <= seen) target = digest.newest();
+    if (target === null || target.index < seen || target.index === checked) return null;
+    const update = entriesAfter(source, seen, target.index);
+    if (update.index < target.index) return update;
+    checked = target.index;
+    return { ...update, digest: target.digest };
+  };
 }
 
 /**
@@ -149,6 +191,8 @@ async function* snapshotWithBacklog(source: WatchSource): AsyncGenerator<Replica
   const canSend = (): boolean =>
     index >= source.recent.startIndex && backlogBytes < source.maxBacklogBytes;
   const head = { type: 'snapshot', index, version: source.version() } as const;
+  // The first digest of a large state is computed while its pieces are sent.
+  source.digest?.newest();
   for await (const piece of snapshotUpdates(head, source.snapshot())) {
     yield piece;
     const target = source.appliedIndex;
@@ -164,11 +208,16 @@ async function* snapshotWithBacklog(source: WatchSource): AsyncGenerator<Replica
   return index;
 }
 
-function entriesAfter(source: WatchSource, after: LogIndex): EntriesUpdate {
-  const batches = source.recent.after(after, updateBytes);
+function entriesAfter(
+  { recent, appliedIndex, digest }: WatchSource,
+  after: LogIndex,
+  end: LogIndex = appliedIndex,
+): EntriesUpdate {
+  const batches = recent.after(after, updateBytes).filter(({ index }) => index <= end);
   const last = batches.at(-1);
-  const isAll = last === undefined || source.recent.after(last.index, 1).length === 0;
-  return { type: 'entries', index: isAll ? source.appliedIndex : last.index, batches };
+  const isAll = last === undefined || (recent.after(last.index, 1)[0]?.index ?? Infinity) > end;
+  const index = isAll ? end : last.index;
+  return { type: 'entries', index, batches, ...(digest && { digest: null }) };
 }
 
 /** Lets the event loop run between two pieces. */

@@ -9,12 +9,13 @@ import { asyncScheduler, map } from 'rxjs';
 import type { Context } from 'rxjs-marbles';
 import { describe, expect, it } from 'vitest';
 import { encodePieces } from '../../adapters/codec/pieces.js';
+import { StateDigest } from '../../adapters/codec/state-digest.js';
 import { valueCodec } from '../../adapters/codec/values.js';
 import type { WebSocketLike, WebSocketClass } from '../../adapters/rpc/connection.js';
 import { decodeRequests, encodeAnswer } from '../../adapters/rpc/protocol.js';
 import type { Observed } from '../../adapters/reducer/observe.js';
 import { observe } from '../../adapters/reducer/observe.js';
-import type { NodeAnswer, NodeRequest } from '../../adapters/replica/protocol.js';
+import type { EntriesUpdate, NodeAnswer, NodeRequest } from '../../adapters/replica/protocol.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import { marbles } from '../marbles.js';
 
@@ -30,7 +31,7 @@ const snapshot = (index: number, state: string): Update => ({
   piece: [...encodePieces(state)][0] ?? Uint8Array.of(),
   isLast: true,
 });
-const entries = (index: number, letter: string): Update => ({
+const entries = (index: number, letter: string): EntriesUpdate => ({
   type: 'entries',
   index,
   batches: [{ term: 1, index, commands: [letters.encode(letter)] }],
@@ -189,6 +190,65 @@ describe('an observer', () => {
       m.expect(follow(webSocket).state$, '^-----------!').toBeObservable('-a--------b--', {
         a: 'x',
         b: 'xy',
+      });
+    }),
+  );
+});
+
+describe('an observer of nodes that send digests', () => {
+  /** `state`: that of the node after the letter. Null: a later update has the digest. */
+  function checked(index: number, letter: string, state: string | null): Update {
+    const digest = new StateDigest();
+    Array.from(digest.update(state));
+    return { ...entries(index, letter), digest: state === null ? null : digest.value };
+  }
+  const updates: Record<string, Update> = {
+    p: { type: 'snapshot', index: 4, version: 1, piece: Uint8Array.of(0x90), isLast: false },
+    s: snapshot(4, 'x'),
+    e: checked(5, 'y', 'xy'),
+    u: checked(5, 'y', null),
+    f: checked(6, 'z', 'xyz'),
+    // The reducer of the nodes takes this command for a removal.
+    d: checked(5, '-', ''),
+    v: checked(5, '-', null),
+    g: checked(6, 'z', 'z'),
+    t: snapshot(6, 'z'),
+    i: { type: 'entries', index: 4, batches: [], digest: null },
+  };
+  const states = { a: 'x', b: 'xy', c: 'xyz', z: 'z' };
+
+  it.each([
+    ['shows each state that has the digest', ['osef'], '-abc'],
+    ['shows no state before its digest', ['osuf'], '-a-c'],
+    ['shows a snapshot without the commands between its pieces', ['opusf'], '---ac'],
+    ['asks the next node again for commands without a digest', ['osu|', 'oef'], '-a----bc'],
+    ['loads the state again if its own differs', ['osd', 'ot'], '-a---z'],
+    ['does so also after commands between the pieces', ['opvsg', 'ot'], '---a---z'],
+  ])('%s', (_, diagrams, expected) => {
+    marbles((m) => {
+      const { webSocket } = drawn(
+        m,
+        diagrams.map((diagram) => [diagram, updates]),
+      );
+      m.expect(follow(webSocket).state$, '^---------!').toBeObservable(expected, states);
+    })();
+  });
+
+  it(
+    'waits longer before each reload, until a state has lasted for a minute',
+    marbles((m) => {
+      const diagrams = ['osd', 'osd', `os${' 999ms i'.repeat(60)}d`, 'os'];
+      const { webSocket } = drawn(
+        m,
+        diagrams.map((diagram) => [diagram, updates]),
+      );
+      const observed = follow(webSocket, 100_000);
+      // The delays are 2, 4 and 2 frames.
+      m.expect(observed.state$, '^ 61s !').toBeObservable('-a---a-----a 60003ms a', states);
+      m.expect(phases(observed), '^------!').toBeObservable('clw-clw', {
+        c: 'connecting',
+        l: 'live',
+        w: 'waiting',
       });
     }),
   );

@@ -183,6 +183,50 @@ describe('an observer', () => {
     following.unsubscribe();
   });
 
+  it.each<[string, Options['reducer']]>([
+    ['ignores a command', (state) => ({ state, result: null })],
+    ['makes something else of it', (state, word, at) => reducer(state, word.toUpperCase(), at)],
+    [
+      'works in place',
+      (state, word) => {
+        (state.words as string[]).push(word);
+        return { state: { ...state }, result: null };
+      },
+    ],
+  ])('shows only frozen states of the nodes, if its reducer %s', async (_, old) => {
+    const { state$ } = follow({
+      reducer: (state, word, at) => (word === 'x' ? old : reducer)(state, word, at),
+    });
+    const [real, shown]: [State[], State[]] = [[initialState], []];
+    const following = state$.subscribe((state) => shown.push(state));
+    await firstValueFrom(state$);
+    for (const word of ['a', 'x', 'y']) {
+      await node.dispatch(word);
+      real.push(node.state);
+      await expect.poll(() => shown.at(-1)).toEqual(node.state);
+    }
+    following.unsubscribe();
+    expect(shown).toEqual(real);
+    expect(shown.every(({ words }) => Object.isFrozen(words))).toBe(true);
+  });
+
+  it('follows a state without a reload, also on a restarted node', async () => {
+    const applied: string[] = [];
+    const { state$ } = follow({
+      reducer: (state, word, at) => (applied.push(word), reducer(state, word, at)),
+    });
+    const following = state$.subscribe();
+    await firstValueFrom(state$);
+    await node.dispatch('a');
+    await firstValueFrom(state$.pipe(filter(words(1))));
+    await node.stop();
+    start();
+    await node.dispatch('b');
+    const after = await firstValueFrom(state$.pipe(filter(words(2))));
+    following.unsubscribe();
+    expect([applied, after]).toEqual([['a', 'b'], node.state]);
+  });
+
   it('refuses an empty list, invalid addresses, and a missing WebSocket', () => {
     expect(() => follow({}, [])).toThrow('no urls');
     for (const none of ['ws://:::', 'nowhere', '127.0.0.1', '::1', 'ftp://127.0.0.1:1']) {

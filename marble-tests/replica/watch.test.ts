@@ -1,10 +1,12 @@
 /** The updates of a client that follows the state: a snapshot, then the commands after it. */
 import { describe, expect, it } from 'vitest';
+import { StateDigest } from '../../adapters/codec/state-digest.js';
 import type { CommandBatch } from '../../adapters/replica/recent-commands.js';
 import { maxBatches, maxBytes, RecentCommands } from '../../adapters/replica/recent-commands.js';
 import type { ReplicaUpdate } from '../../adapters/replica/protocol.js';
 import type { WatchSource } from '../../adapters/replica/watch.js';
 import { replicaUpdates } from '../../adapters/replica/watch.js';
+import { WatchedDigest } from '../../adapters/replica/watched-digest.js';
 
 const state = new Uint8Array(Buffer.from('state'));
 
@@ -203,4 +205,60 @@ it.each([
     if (sent.at(-2) === 'last 1') break;
   }
   expect(sent.join(', ')).toBe(expected);
+});
+
+describe('the digest of the state', () => {
+  const stateAt = (index: number, length: number) => Array.from({ length }, () => index);
+
+  class CheckedSource extends Source {
+    length = 1;
+    reads = 0;
+    readonly digest = new WatchedDigest(this, () => {
+      this.reads += 1;
+      return stateAt(this.appliedIndex, this.length);
+    });
+  }
+
+  function digestAt(index: number, length = 1): number {
+    const digest = new StateDigest();
+    Array.from(digest.update(stateAt(index, length)));
+    return digest.value;
+  }
+
+  const watch = (source: Source, after: number) =>
+    replicaUpdates(source, after, new AbortController().signal);
+
+  it('is computed once for all clients, and not without one', async () => {
+    const source = new CheckedSource(3);
+    const clients = [watch(source, 1), watch(source, 2)];
+    for (const updates of clients) {
+      expect((await updates.next()).value).toMatchObject({ index: 3, digest: digestAt(3) });
+    }
+    for (const updates of clients) await updates.return(null);
+    source.apply(5);
+    expect(source.reads).toBe(1);
+  });
+
+  it('reaches a client that is always behind', async () => {
+    const source = new CheckedSource(0);
+    const large = new Uint8Array(300_000);
+    source.apply(2, large);
+    const updates = watch(source, 0);
+    expect((await updates.next()).value).toMatchObject({ index: 1, digest: null });
+    source.apply(4, large);
+    expect((await updates.next()).value).toMatchObject({ index: 2, digest: digestAt(2) });
+  });
+
+  it('of a large state is computed in slices, while commands are applied', async () => {
+    const source = new CheckedSource(3);
+    const length = (source.length = 100_000);
+    source.digest.open();
+    expect(source.digest.newest()).toBeNull();
+    source.apply(4);
+    const updates = watch(source, 2);
+    for (const index of [3, 4]) {
+      const expected = { index, batches: [batch(index)], digest: digestAt(index, length) };
+      expect((await updates.next()).value).toMatchObject(expected);
+    }
+  });
 });
