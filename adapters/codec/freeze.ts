@@ -1,29 +1,30 @@
 /**
- * Freezes states. A snapshot is encoded while commands are applied, so a
- * change in place would get into it on some nodes, and not on others.
+ * Freezes states. A snapshot is encoded while commands are applied, so a change in place would get
+ * into it on some nodes, and not on others. And a command that fails must leave no change behind.
  */
-import { isMap, isRecord, isSet } from './realms.js';
+import { isCollection, isInnerNode, isLazy } from './immutable.js';
+import { isDate, isMap, isObject, isRecord, isSet } from './realms.js';
+import { aBuffer, noPrototype, pathAlong, validateRestorable } from './restorable.js';
 
 /**
- * Freezes a plain value and all that is in it: a later change in place throws a TypeError. Stops at
- * what is frozen already, so only new objects cost time. Does not freeze bytes, dates, and what is
- * in immutable collections. Never throws, and returns the value.
+ * Freezes a value and all that is in it: a later change in place throws a TypeError. Bytes, private
+ * fields, and a Map, Set or Date that the program has frozen itself can't be protected.
+ *
+ * `previous` is an earlier state that this function or `freezeState` has frozen. What the value
+ * shares with it is skipped, so only new objects cost time. Never throws, and returns the value.
  */
-export function freeze<T>(value: T, _previous?: unknown): T {
-  return freezeEach(value);
+export function freeze<T>(value: T, previous?: unknown): T {
+  if (isObject(value) && value !== previous) new Walk(false).run(value, previous);
+  return value;
 }
 
 /**
- * Like `freeze`, but throws a TypeError for a value that a snapshot restores as another type: a
- * node that was restored from one would answer differently.
+ * Like `freeze`, but throws a TypeError for a new value that a snapshot restores as something else:
+ * a node that was restored from one would answer differently.
  */
-export function freezeState<T>(state: T, _previous?: unknown): T {
-  return freezeEach(state, validatePrototype);
-}
-
-/** The rule for a replica's entries that no leader has tried. Their outcomes must never change. */
-export function freezeUntried<T>(state: T): T {
-  return freezeEach(state, validatePrototype);
+export function freezeState<T>(state: T, previous?: unknown): T {
+  if (isObject(state) && state !== previous) new Walk(true).run(state, previous);
+  return state;
 }
 
 /** What V8, SpiderMonkey and JavaScriptCore throw for a frozen object, and `freeze` for a Map. */
@@ -31,12 +32,14 @@ const frozenText = /read.?only|not extensible|define (array|prop)|delete prop|be
 
 /** Whether this is the error for an attempt to change a frozen value. */
 export function isChangeInPlace(error: unknown): boolean {
-  return frozenText.test(textOfTypeError(error));
+  return !isStateRefusal(error) && frozenText.test(textOfTypeError(error));
 }
+
+const refusalText = "a state can't have ";
 
 /** Whether `freezeState` or `freezeUntried` has thrown this error. */
 export function isStateRefusal(error: unknown): boolean {
-  return textOfTypeError(error).startsWith("a state can't have ");
+  return textOfTypeError(error).startsWith(refusalText);
 }
 
 /** Empty for any other error. It may be of another realm. */
@@ -45,75 +48,134 @@ function textOfTypeError(error: unknown): string {
   return name === 'TypeError' && typeof message === 'string' ? message : '';
 }
 
-const noPrototype = 'an object without a prototype: use a Map, or {}';
-
-function validatePrototype(value: object): string | null {
-  const prototype: unknown = Object.getPrototypeOf(value);
-  if (prototype === null) return noPrototype;
-  const isBuffer = value instanceof Uint8Array && prototype !== Uint8Array.prototype;
-  return isBuffer ? 'a Buffer: use new Uint8Array(buffer)' : null;
-}
-
 /**
- * Returns why a snapshot would restore this object differently, or null. Finds more than
- * `freezeState`, and is slower. Does not check the items of the object.
+ * The objects whose walk took at least `workToRemember`, and whether it validated them. They cost
+ * nothing if a command moves them. To remember each object would cost more than to visit it again.
  */
-export function validateRestorable(value: object): string | null {
-  const prototype: unknown = Object.getPrototypeOf(value);
-  if (prototype === Object.prototype) return null;
-  if (!('isPrototypeOf' in value)) return noPrototype;
-  if (Array.isArray(value) && value.length <= maxValidatedItems && !isDenseArray(value)) {
-    return 'an array with holes or named properties, such as a match: use [...array]';
+const walked = /* @__PURE__ */ new WeakMap<object, boolean>();
+const workToRemember = 64;
+
+/** Deeper objects wait in a list, so that the stack does not overflow. */
+const maxDepth = 200;
+
+/** How many items of one list are searched in the previous list. Others are visited again. */
+const maxSearches = 8;
+
+const none: readonly unknown[] = [];
+
+/** Visits what a value does not share with the same place in the previous one. */
+class Walk {
+  /** The objects from the root to the current one. */
+  private readonly chain: object[] = [];
+  private readonly remembered: object[] = [];
+  private deferred: Set<object> | null = null;
+  /** An object counts as 1. */
+  private work = 0;
+
+  constructor(private readonly validates: boolean) {}
+
+  run(root: object, previous: unknown): void {
+    try {
+      this.visit(root, previous);
+      for (const each of this.deferred ?? []) this.visit(each, undefined);
+    } catch (error) {
+      // They may contain a deferred object.
+      for (const each of this.remembered) walked.delete(each);
+      throw error;
+    }
   }
-  const type = [Array, Map, Set, Date].find((each) => value instanceof each);
-  if (type === undefined || prototype === type.prototype) return validatePrototype(value);
-  return `a subclass of ${type.name}: use ${type.name} itself`;
-}
 
-/** Validating a longer array would block the event loop. */
-const maxValidatedItems = 10_000;
-
-function isDenseArray(array: readonly unknown[]): boolean {
-  // `Object.values` includes named properties. `filter` does not, and both skip holes.
-  return [Object.values(array), array.filter(() => true)].every(
-    ({ length }) => length === array.length,
-  );
-}
-
-/**
- * The frozen containers of refused states. They must be validated again: otherwise an invalid
- * constant of a reducer would pass the second time, except on a restarted node.
- */
-const unvalidated = new WeakSet();
-
-function freezeEach<T>(value: T, validate?: (value: object) => string | null): T {
-  const rest: object[] = [];
-  const visited: object[] = [];
-  for (let each: unknown = value; isObject(each); each = rest.pop()) {
-    const fault = validate?.(each) ?? null;
-    if (fault !== null) {
-      for (const container of visited) unvalidated.add(container);
-      throw new TypeError(`a state can't have ${fault}`);
+  private visit(value: object, previous: unknown): void {
+    const { chain, work, validates } = this;
+    const wasValidated = walked.get(value);
+    if (wasValidated === true || wasValidated === validates) return;
+    const depth = chain.length;
+    if (depth === maxDepth) return void (this.deferred ??= new Set()).add(value);
+    chain.push(value);
+    this.work += 1;
+    try {
+      this.freezeParts(value, previous);
+    } catch (error) {
+      // A getter or a proxy may throw.
+      if (validates) throw error;
     }
-    if (!freezeContainer(each) && !(validate && unvalidated.delete(each))) continue;
-    if (validate) visited.push(each);
-    if (Array.isArray(each) || isMap(each) || isSet(each)) {
-      // Unlike an iterator, `Object.values` skips holes and includes named properties.
-      const items: Iterable<unknown> = Array.isArray(each) ? Object.values(each) : each.values();
-      for (const item of items) if (isObject(item)) rest.push(item);
-      continue;
+    chain.pop();
+    if (this.work - work < workToRemember) return;
+    walked.set(value, validates);
+    this.remembered.push(value);
+  }
+
+  private freezeParts(value: object, previous: unknown): void {
+    // Unlike a loop, `Object.values` skips holes and includes named properties.
+    const items = Array.isArray(value) ? Object.values(value) : undefined;
+    const fault = this.validates ? validateRestorable(value, items) : null;
+    if (fault !== null) throw new TypeError(`${refusalText}${fault} (at ${pathAlong(this.chain)})`);
+    if (items !== undefined) {
+      this.visitItems(items, Array.isArray(previous) ? previous : none);
+    } else if (isRecord(value)) {
+      this.visitFields(value, previous);
+    } else if (isCollection(value)) {
+      return isLazy(value) ? undefined : this.visitInner(value, previous);
+    } else if (isMap(value) || isSet(value)) {
+      const old = isObject(previous) && (isMap(previous) || isSet(previous)) ? previous : null;
+      if (isMap(value)) this.visitItems([...value.keys()], old ? [...old.keys()] : none);
+      this.visitItems([...value.values()], old ? [...old.values()] : none);
+      freezeContainer(value);
+    } else if (isDate(value)) {
+      if (Object.isExtensible(value)) Object.defineProperties(value, dateSetters);
+    } else if (ArrayBuffer.isView(value) || value instanceof RegExp) {
+      // A search writes the field `lastIndex` of its pattern.
+      return;
+    } else {
+      this.visitFields(value, previous);
     }
+    Object.freeze(value);
+  }
+
+  private visitFields(value: object, previous: unknown): void {
+    const olds = isObject(previous) ? previous : undefined;
+    let count = 0;
     // Faster than `Object.values`, which allocates an array.
-    for (const key in each) {
-      const item = (each as Record<string, unknown>)[key];
-      if (isObject(item) && Object.hasOwn(each, key)) rest.push(item);
+    for (const key in value) {
+      const item = (value as Record<string, unknown>)[key];
+      count += 1;
+      if (!isObject(item)) continue;
+      const old = olds?.[key];
+      if (item !== old && Object.hasOwn(value, key)) this.visit(item, old);
+    }
+    this.work += count >> 3;
+  }
+
+  /** `immutable` keeps caches in its collections and their nodes, so those are not frozen. */
+  private visitInner(value: object, previous: unknown, isNode = false): void {
+    for (const key of Object.keys(value)) {
+      const item = (value as Record<string, unknown>)[key];
+      if (!isObject(item)) continue;
+      const old = isObject(previous) ? previous[key] : undefined;
+      if (item === old) continue;
+      if (Array.isArray(item)) this.visitItems(item, Array.isArray(old) ? old : none, true);
+      else if (isNode) continue;
+      else if (isInnerNode(item)) this.visitInner(item, old, true);
+      else this.visit(item, old);
     }
   }
-  return value;
-}
 
-function isObject(value: unknown): value is object {
-  return typeof value === 'object' && value !== null;
+  private visitItems(items: readonly unknown[], olds: readonly unknown[], isInner = false): void {
+    // How far the items have moved, as after an insertion or a removal.
+    let shift = 0;
+    let searches = 0;
+    if (!isInner) this.work += items.length >> 3;
+    for (let at = 0; at < items.length; at += 1) {
+      const item = items[at];
+      const old = at + shift < olds.length ? olds[at + shift] : undefined;
+      if (item === old || !isObject(item)) continue;
+      const isNext = at + shift + 1 < olds.length && olds[at + shift + 1] === item;
+      const found = isNext ? at + shift + 1 : searches++ < maxSearches ? olds.indexOf(item) : -1;
+      if (found >= 0) shift = found - at;
+      else if (isInner && isInnerNode(item)) this.visitInner(item, old, true);
+      else this.visit(item, old);
+    }
+  }
 }
 
 /** Freezes one level. Returns false if the value is not a plain container, or already frozen. */
@@ -126,10 +188,58 @@ export function freezeContainer(value: unknown): boolean {
   return true;
 }
 
-/** `Object.freeze` alone does not protect the items of a Map or a Set. */
+/** `Object.freeze` alone does not protect the items of a Map or a Set, or the time of a Date. */
 const refused = {
   value: () => {
     throw new TypeError("a state can't be changed in place: return a changed copy");
   },
 };
 const refusedMethods = { delete: refused, clear: refused };
+
+/** Unlike a field, a getter takes no memory in each Date. */
+const refusedSetter = { get: () => refused.value };
+const dateSetters = /* @__PURE__ */ Object.fromEntries(
+  Object.getOwnPropertyNames(Date.prototype)
+    .filter((name) => name.startsWith('set'))
+    .map((name) => [name, refusedSetter]),
+);
+
+/**
+ * The frozen containers of refused states. They must be validated again: otherwise an invalid
+ * constant of a reducer would pass the second time, except on a restarted node.
+ */
+const unvalidated = new WeakSet();
+
+/**
+ * The rule for a replica's entries that no leader has tried. Their outcomes must never change. It
+ * freezes only plain containers, and stops at what is frozen already.
+ */
+export function freezeUntried<T>(state: T): T {
+  const rest: object[] = [];
+  const visited: object[] = [];
+  for (let each: unknown = state; isObject(each); each = rest.pop()) {
+    const fault = validatePrototype(each);
+    if (fault !== null) {
+      for (const container of visited) unvalidated.add(container);
+      throw new TypeError(refusalText + fault);
+    }
+    if (!freezeContainer(each) && !unvalidated.delete(each)) continue;
+    visited.push(each);
+    if (Array.isArray(each) || isMap(each) || isSet(each)) {
+      const items: Iterable<unknown> = Array.isArray(each) ? Object.values(each) : each.values();
+      for (const item of items) if (isObject(item)) rest.push(item);
+      continue;
+    }
+    for (const key in each) {
+      const item = each[key];
+      if (isObject(item) && Object.hasOwn(each, key)) rest.push(item);
+    }
+  }
+  return state;
+}
+
+function validatePrototype(value: object): string | null {
+  const prototype: unknown = Object.getPrototypeOf(value);
+  if (prototype === null) return noPrototype;
+  return value instanceof Uint8Array && prototype !== Uint8Array.prototype ? aBuffer : null;
+}

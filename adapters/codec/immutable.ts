@@ -35,11 +35,19 @@ export function isOrderedImmutable(value: object): value is ImmutableCollection 
   return has(value, 'ORDERED') && (has(value, 'LIST') || has(value, 'MAP') || has(value, 'SET'));
 }
 
-/** The values of any collection or record of the package, or null. A lazy sequence gives none. */
-export function immutableItemsOf(value: object): Iterable<unknown> | null {
-  if (!has(value, 'ITERABLE') && !has(value, 'RECORD')) return null;
-  if (has(value, 'SEQ')) return [];
-  return (value as { toSeq(): { values(): Iterable<unknown> } }).toSeq().values();
+/** Whether this is any collection or record of the package. */
+export function isCollection(value: object): boolean {
+  return '@@__IMMUTABLE_ITERABLE__@@' in value || '@@__IMMUTABLE_RECORD__@@' in value;
+}
+
+/** Whether a collection is a sequence, which computes its values and may have no end. */
+export function isLazy(collection: object): boolean {
+  return '@@__IMMUTABLE_SEQ__@@' in collection;
+}
+
+/** Whether an object within a collection is a node of its tree, and no value of the program. */
+export function isInnerNode(value: object): boolean {
+  return 'ownerID' in value && ('iterate' in value || 'removeAfter' in value);
 }
 
 /** An immutable collection in a plain value, at any depth, or null. */

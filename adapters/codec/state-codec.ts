@@ -4,7 +4,7 @@
  * list of their pieces.
  */
 import { joinBytes, noImmutable } from './containers.js';
-import { validateRestorable } from './freeze.js';
+import { validateRestorable } from './restorable.js';
 import type { ImmutableCollection } from './immutable.js';
 import { findImmutable } from './immutable.js';
 import { trusted } from './isolation.js';
