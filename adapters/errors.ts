@@ -381,7 +381,7 @@ export function changedArguments(name: string): string {
   );
 }
 
-/** The warning for each snapshot that is left out, because its state can't be encoded. */
+/** The warning for the first snapshot that is left out, because its state can't be encoded. */
 export function warnOfUnsavedState(error: unknown): void {
   console.warn(
     `rxraft: the state can't be saved in a snapshot (${errorMessage(error)}). The node goes on, ` +

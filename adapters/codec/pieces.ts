@@ -5,13 +5,16 @@
  * open container. A number opens a container of that kind, and 0 closes the innermost one. A
  * container that fits into a piece is an item like any other, so MessagePack does most of the work.
  */
+import { errorMessage } from '../errors.js';
 import type { Builder, Container } from './containers.js';
 import { builderOf, containerOf, kinds, noImmutable } from './containers.js';
 import { freeze, freezeContainer } from './freeze.js';
 import type { ImmutableCollection } from './immutable.js';
 import { DecodeError, packTemporary, unpack } from './message-pack.js';
-import { inThisRealm, isForeign } from './realms.js';
-import { refusal, sizeOfValue, validateValue } from './values.js';
+import { packWithNegativeZeros } from './negative-zero.js';
+import { inThisRealm, isForeign, isObject } from './realms.js';
+import { aBuffer, classNameOf, pathAlong, validateForSnapshot } from './restorable.js';
+import { isRefusal, refusal, sizeOfValue, validateValue } from './values.js';
 
 export interface PiecesOptions {
   /** The deepest nesting of containers. Default 512. */
@@ -23,8 +26,11 @@ export interface PiecesOptions {
    * with such collections are refused.
    */
   readonly immutable?: ImmutableCollection | null;
-  /** Called for each value before it is encoded, at any depth. */
-  readonly visit?: (value: unknown) => void;
+  /**
+   * Which values that come back as something else are encoded. Default 'none'. 'all' is for
+   * checksums, and also writes 0 for -0, as each release does there.
+   */
+  readonly converts?: 'none' | 'buffers' | 'all';
 }
 
 const defaultDepth = 512;
@@ -40,7 +46,7 @@ const containerWeight = 64;
 /**
  * Yields the pieces of a value, which must not change meanwhile. It may contain the types that
  * `valueCodec` supports, Maps, Sets, and the ordered collections of `immutable`. Throws a TypeError
- * when it finds another type.
+ * with the path when it finds another type, or a value that it would restore as something else.
  *
  * Each step takes about a millisecond. Only the keys of a plain object are listed in one step: a
  * million take 0.4 s.
@@ -50,13 +56,14 @@ export function* encodePieces(
   options: PiecesOptions = {},
 ): Generator<Uint8Array, void, undefined> {
   const { depth = defaultDepth, pieceBytes = 256 << 10, immutable = null } = options;
-  const { visit = () => undefined } = options;
-  const path = new Path(value, { depth, pieceBytes, immutable, visit });
+  const { converts = 'none' } = options;
+  const path = new Path(value, { depth, pieceBytes, immutable, converts });
   while (!path.isDone) yield path.nextPiece();
 }
 
 /** A container whose items are being encoded. */
 interface Level extends Container {
+  readonly value: unknown;
   items: readonly unknown[];
   /** The next item. */
   at: number;
@@ -72,27 +79,42 @@ class Path {
   private begun = 1;
   private parts: unknown[] = [];
   private hasForeignDate = false;
+  private hasNegativeZero = false;
 
   constructor(
     root: unknown,
     private readonly options: Required<PiecesOptions>,
   ) {
+    const items = [root];
     this.levels = [
-      { kind: kinds.list, items: [root], record: null, batches: null, at: 0, from: 0 },
+      { value: items, kind: kinds.list, items, record: null, batches: null, at: 0, from: 0 },
     ];
   }
 
   nextPiece(): Uint8Array {
-    for (let weight = 0; weight < this.options.pieceBytes && !this.isDone;) {
-      const level = this.levels[this.levels.length - 1] as Level;
-      if (level.at < level.items.length) weight += this.onItem(level);
-      else if (!this.hasNextBatch(level)) this.onEnd();
+    try {
+      for (let weight = 0; weight < this.options.pieceBytes && !this.isDone;) {
+        const level = this.levels[this.levels.length - 1] as Level;
+        if (level.at < level.items.length) weight += this.onItem(level);
+        else if (!this.hasNextBatch(level)) this.onEnd();
+      }
+    } catch (error) {
+      throw isRefusal(error) ? new TypeError(`${errorMessage(error)} (at ${this.path()})`) : error;
     }
     this.write();
     const parts = this.hasForeignDate ? inThisRealm(this.parts, Infinity) : this.parts;
-    const piece = new Uint8Array(packTemporary(parts));
+    const pack = this.hasNegativeZero ? packWithNegativeZeros : packTemporary;
     this.parts = [];
-    return piece;
+    this.hasNegativeZero = false;
+    return new Uint8Array(pack(parts));
+  }
+
+  /** The path of the next item. */
+  private path(): string {
+    const { items, record, at } = this.levels[this.levels.length - 1] as Level;
+    const chain = this.levels.slice(1).map(({ value }) => value);
+    if (at < items.length) chain.push(record === null ? items[at] : record[items[at] as string]);
+    return pathAlong(chain);
   }
 
   /** Returns the weight. */
@@ -104,20 +126,25 @@ class Path {
   }
 
   private onValue(level: Level, value: unknown): number {
-    const { depth, pieceBytes, immutable } = this.options;
-    this.options.visit(value);
+    const { depth, pieceBytes, immutable, converts } = this.options;
+    if (converts !== 'all') {
+      const fault = isObject(value) ? validateForSnapshot(value) : null;
+      if (fault !== null && (fault !== aBuffer || converts === 'none')) throw refusal(fault);
+      this.hasNegativeZero ||= Object.is(value, -0);
+    }
     const container = containerOf(value, pieceBytes / 2);
     if (container === null) {
+      const isForeignDate = isForeign(value, 'Date');
+      const weight = weightOf(isForeignDate ? new Date(value as Date) : value);
+      this.hasForeignDate ||= isForeignDate;
       level.at += 1;
-      if (!isForeign(value, 'Date')) return weightOf(value);
-      this.hasForeignDate = true;
-      return weightOf(new Date(value as Date));
+      return weight;
     }
     const { kind, items, record, batches } = container;
     const isText = kind === kinds.text || kind === kinds.bytes;
     if (this.levels.length > depth && !isText) throw refusal('nested too deeply, or circular');
     if (kind > kinds.bytes && immutable === null) throw refusal(noImmutable);
-    this.levels.push({ kind, items, record, batches, at: 0, from: 0 });
+    this.levels.push({ value, kind, items, record, batches, at: 0, from: 0 });
     return containerWeight;
   }
 
@@ -174,6 +201,9 @@ function itemsToWrite(level: Level, hasOpenItem: boolean): readonly unknown[] {
 /** Throws a TypeError for a value that can't be encoded. */
 function weightOf(value: unknown): number {
   if (typeof value === 'number') return valueWeight;
+  if (isObject(value) && !(value instanceof Uint8Array || value instanceof Date)) {
+    throw refusal(`an instance of ${classNameOf(value)} is not a plain object`);
+  }
   const fault = validateValue(value, 1);
   if (fault !== null) throw refusal(fault);
   // Shorter bigints can't make a piece too large for a store.

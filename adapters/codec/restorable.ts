@@ -1,6 +1,6 @@
 /** Finds the values that a snapshot would restore as something else, and names their place. */
 import { isCollection } from './immutable.js';
-import { isMap, isObject, isSet } from './realms.js';
+import { isMap, isObject, isRecord, isSet } from './realms.js';
 
 export const noPrototype = 'an object without a prototype: use a Map, or {}';
 export const aBuffer = 'a Buffer: use new Uint8Array(buffer)';
@@ -30,6 +30,16 @@ export function validateRestorable(value: object, values?: readonly unknown[]): 
 function isDense(array: readonly unknown[], { length }: readonly unknown[]): boolean {
   if (length !== array.length) return false;
   return !array.includes(undefined) || array.filter(() => true).length === length;
+}
+
+/** `validateRestorable`, and a slower check that is only for snapshots. */
+export function validateForSnapshot(value: object): string | null {
+  const hasSymbol =
+    isRecord(value) &&
+    Object.getOwnPropertySymbols(value).some((key) =>
+      Object.prototype.propertyIsEnumerable.call(value, key),
+    );
+  return hasSymbol ? 'a key that is a symbol: use a text' : validateRestorable(value);
 }
 
 export function classNameOf(value: object): string {

@@ -20,6 +20,9 @@ export const loadableStates = /* @__PURE__ */ shared(
   new WeakMap<object, () => boolean>(),
 );
 
+/** The data of snapshots that the user's own `save` has made, or the user's own `load` gets. */
+export const savedData = /* @__PURE__ */ shared('savedData', new WeakSet<object>());
+
 type Open = (sealed: SealedState) => unknown;
 
 const openers = /* @__PURE__ */ shared('sealOpeners', new WeakMap<object, Open>());

@@ -4,15 +4,17 @@
  * list of their pieces.
  */
 import { joinBytes, noImmutable } from './containers.js';
-import { validateRestorable } from './restorable.js';
 import type { ImmutableCollection } from './immutable.js';
 import { findImmutable } from './immutable.js';
 import { trusted } from './isolation.js';
 import { DecodeError, packTemporary, unpackList } from './message-pack.js';
+import { checkedCodec } from './own-codec.js';
 import type { PiecesOptions } from './pieces.js';
 import { encodePieces, PiecesDecoder } from './pieces.js';
+import { isObject } from './realms.js';
+import { aBuffer, validateForSnapshot } from './restorable.js';
 import type { SealedState } from './sealed-state.js';
-import { isSealed, loadableStates, offerSeal, sealedIfOffered } from './sealed-state.js';
+import { isSealed, loadableStates, offerSeal, savedData, sealedIfOffered } from './sealed-state.js';
 import type { Codec } from './values.js';
 import { isRefusal, optionsOfValueCodec, refusal } from './values.js';
 
@@ -47,13 +49,13 @@ const headOf = (bytes: Uint8Array): readonly number[] =>
  * ```
  */
 export function stateCodec<S>(codec: Codec<S>): Codec<S> {
+  if (optionsOfValueCodec(codec) === undefined) return codec;
   const states = snapshotCodec(codec);
-  if (states === codec) return codec;
   const encode = (data: S): Uint8Array => {
     try {
       return states.encode(data);
     } catch (error) {
-      if (!isRefusal(error) || !(error as Error).message.endsWith(noImmutable)) throw error;
+      if (!isRefusal(error) || !(error as Error).message.includes(noImmutable)) throw error;
       const immutable = loadableStates.get(data as object)?.() ? findImmutable(data) : null;
       if (immutable !== null) return states.encode(seal(data, immutable) as S);
       throw refusal(
@@ -66,20 +68,25 @@ export function stateCodec<S>(codec: Codec<S>): Codec<S> {
   return trusted({ ...states, encode });
 }
 
-/** `stateCodec` for snapshots only. A page with a room does not need the part for backups. */
+/**
+ * `stateCodec` for snapshots only. A page with a room does not need the part for backups. With any
+ * codec, `encode` throws a TypeError for data that `decode` would not give back.
+ */
 export function snapshotCodec<S>(codec: Codec<S>): Codec<S> {
   const options = optionsOfValueCodec(codec);
-  if (options === undefined) return codec;
+  if (options === undefined) return checkedCodec(codec);
   const { bytes: limit = Infinity } = options;
   const tooLarge = `the value is larger than ${limit} bytes`;
   const encodeAny = (data: S): Uint8Array => {
     if (isSealed(data)) return data.$sealedState;
     try {
-      return codec.encode(data);
+      const bytes = codec.encode(data);
+      if (isKept(data, takesBuffers(data))) return bytes;
     } catch {
-      const sealed = sealedIfOffered(data);
-      return isSealed(sealed) ? sealed.$sealedState : encodeState(data, options, heads.open);
+      // The pieces take more, and name the place of what they refuse.
     }
+    const sealed = sealedIfOffered(data);
+    return isSealed(sealed) ? sealed.$sealedState : encodeState(data, options, heads.open);
   };
   return trusted({
     encode: (data) => {
@@ -124,12 +131,24 @@ export function offerSealOf<T>(data: T, immutable: ImmutableCollection | null, s
 
 export type SealOf = (data: unknown, immutable: ImmutableCollection) => SealedState | undefined;
 
+/** The user's own `load` expects a Uint8Array for a Buffer. */
+function takesBuffers(data: unknown): boolean {
+  return ArrayBuffer.isView(data) || savedData.has(data as object);
+}
+
+/** Whether a value that `valueCodec` has taken comes back as it is. */
+function isKept(value: unknown, isBufferKept: boolean): boolean {
+  if (!isObject(value)) return !Object.is(value, -0);
+  const fault = validateForSnapshot(value);
+  if (fault !== null) return isBufferKept && fault === aBuffer;
+  if (ArrayBuffer.isView(value)) return true;
+  const items: readonly unknown[] = Array.isArray(value) ? value : Object.values(value);
+  return items.every((item) => isKept(item, isBufferKept));
+}
+
 function encodeState(state: unknown, options: PiecesOptions, head: readonly number[]): Uint8Array {
-  const visit = (value: unknown): void => {
-    const fault = typeof value === 'object' && value !== null ? validateRestorable(value) : null;
-    if (fault !== null) throw refusal(fault);
-  };
-  const pieces = [...encodePieces(state, { ...options, visit })];
+  const converts = takesBuffers(state) ? 'buffers' : 'none';
+  const pieces = [...encodePieces(state, { ...options, converts })];
   return joinBytes([new Uint8Array(head), packTemporary(pieces)]);
 }
 

@@ -33,8 +33,8 @@ export interface ReplicaStatus {
   /** The members: the newest configuration in the log, committed or not (§6). */
   readonly config: ClusterConfig;
   /**
-   * Why the last snapshot failed: the codec refuses the state, such as a lone surrogate, or the
-   * state is too long. Until a snapshot succeeds the log grows. Else null.
+   * Why the last snapshot failed: the path and the kind of a value that it can't hold, or a state
+   * that is too long. Until a snapshot succeeds the log grows. Else null.
    */
   readonly snapshotFault: string | null;
   /** The cluster has removed this node: it may be stopped. False again if it is added again. */

@@ -49,6 +49,8 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
   private bytesSinceSnapshot = 0;
   private snapshotAt: number;
   private isSaving = false;
+  /** Of an unsavable state, since the last snapshot. */
+  private hasWarned = false;
   private isSnapshotPostponed = false;
   private isLoading = false;
   private isLinked = false;
@@ -414,13 +416,15 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
     const onSaved = (data: Data | undefined): void => {
       this.isSaving = false;
       if (data === undefined) return;
+      this.hasWarned = false;
       this.lastSnapshotBytes = this.settings.sizeOfSnapshot(data);
       this.subscriber?.next({ type: 'snapshotTaken', index, data });
     };
     const onFailed = (error: unknown, isUnsavable = isRefusal(error)): void => {
       // All nodes reach this state, and reach it again at each start.
       if (!isUnsavable) return this.subscriber?.error(error);
-      warnOfUnsavedState(error);
+      if (!this.hasWarned) warnOfUnsavedState(error);
+      this.hasWarned = true;
       onSaved(undefined);
     };
     this.isSaving = true;

@@ -125,10 +125,9 @@ export interface StateMachineOptions<
    * warning, if a codec of rxraft refuses the state, or if `save` throws as other encoders do: at
    * once, and with a TypeError, a RangeError or a DataCloneError. Any other failure ends the node.
    *
-   * Default: the state itself, for reducers that never change it in place. If a change reaches a
-   * snapshot, the state machine warns during later commands, and copies the state from then on. It
-   * watches only a part of a state with over 250,000 keys and values, and says so once. With
-   * `saveAndLoad` or functions of your own, it always watches only a sample.
+   * With functions of your own, the state is not frozen and may change in place: a snapshot has a
+   * copy of their data. Instances of classes and immutable collections in that data are frozen
+   * instead, and a change to them ends the node. Default: the frozen state itself.
    */
   readonly save?: (state: State) => Data | undefined | Promise<Data | undefined>;
   readonly load?: (data: Data) => State | Promise<State>;
@@ -143,7 +142,7 @@ export interface StateMachineOptions<
    * When to take a snapshot: see `SnapshotPolicy`. Default 65,536 entries, 64 MiB.
    */
   readonly snapshotEvery?: SnapshotPolicy;
-  /** The bytes of the data of a snapshot. Default: the length of bytes and text, else 0. */
+  /** The size of a snapshot's data. Default: that of a file, bytes or text, else an estimate. */
   readonly sizeOfSnapshot?: (data: Data) => number;
   /** A large state postpones a snapshot only until the log has this size. Default: none. */
   readonly maxLog?: LogSize;

@@ -1,18 +1,20 @@
 /** Converts the state to the data of a snapshot and back. Later commands can't change that data. */
 import { ConfigError } from '../../lib/config.js';
+import { estimateSize } from '../codec/estimate-size.js';
 import { freeze, freezeState, isChangeInPlace } from '../codec/freeze.js';
 import type { ImmutableCollection } from '../codec/immutable.js';
 import { findImmutable, immutableIn } from '../codec/immutable.js';
 import { copyToDecode } from '../codec/isolation.js';
 import { classWithMethods } from '../codec/lost-class.js';
 import { isObject, isPromise, isRecord } from '../codec/realms.js';
-import { isSealed, loadableStates } from '../codec/sealed-state.js';
+import { isSealed, loadableStates, savedData } from '../codec/sealed-state.js';
 import { inPieces, isSnapshotFile, storeOfSaveAndLoad } from '../codec/snapshot-store.js';
 import type { SealOf } from '../codec/state-codec.js';
 import { offerSealOf, seal, sealSaved, unseal } from '../codec/state-codec.js';
 import { errorMessage, ReducerVersionError } from '../errors.js';
 import { detach } from './detach.js';
 import type { StateMachineOptions, StateMachineSettings } from './options.js';
+import { byteLength } from './options.js';
 import type { StateMachine } from './state-machine.js';
 import { observedMachineOf } from './with-applied.js';
 
@@ -21,10 +23,16 @@ import { observedMachineOf } from './with-applied.js';
  * snapshot needs no copy. Throws a ConfigError.
  */
 export function withSnapshotData<State, Command, Result, Batch, Data>(
-  options: Pick<StateMachineOptions<State, Command, Result, Batch, Data>, 'save' | 'load'>,
-  settings: StateMachineSettings<State, Command, Result, Batch, Data>,
+  options: Pick<StateMachineOptions<State, Command, Result, Batch, Data>, 'save' | 'load' | 'sizeOfSnapshot'>,
+  given: StateMachineSettings<State, Command, Result, Batch, Data>,
 ): StateMachine<State, Command, Result, Batch, Data> {
   const store = storeOfSaveAndLoad<Data>(options.save, options.load);
+  // A folder may still have the state itself, from the time before `saveAndLoad`.
+  const isInPieces = (data: Data): boolean =>
+    store !== undefined && (store.createForDigest === undefined || isSnapshotFile(data));
+  const sizeOf = (data: Data): number =>
+    store && isInPieces(data) ? store.describe(data).bytes : sizeOfData(data);
+  const settings = { ...given, sizeOfSnapshot: options.sizeOfSnapshot ?? sizeOf };
   const { initialState } = settings;
   let search: { readonly found: ImmutableCollection | null } | undefined;
   const immutable = (): ImmutableCollection | null =>
@@ -40,9 +48,7 @@ export function withSnapshotData<State, Command, Result, Batch, Data>(
   const save: typeof settings.save = (state) =>
     pieces ? pieces.save(state) : (offerSealOf(state, immutable(), seal) as unknown as Data);
   const load: typeof settings.load = (data) => {
-    // A folder may still have the state itself, from the time before `saveAndLoad`.
-    const isState = store?.createForDigest !== undefined && !isSnapshotFile(data);
-    if (pieces && !isState) return pieces.load(data);
+    if (pieces && isInPieces(data)) return pieces.load(data);
     return freeze(stateOf(opened(data, immutable), initialState) as State);
   };
   const machine = observedMachineOf({ ...settings, save, load, isFrozen: true });
@@ -67,7 +73,7 @@ function withOwnData<State, Command, Result, Batch, Data>(
     freeze(part);
   };
   const onSaved = (saved: Data | undefined): Data | undefined =>
-    offerSealOf(detach(saved, keep), immutable(), sealIfNeeded);
+    offerSealOf(asSaved(detach(saved, keep)), immutable(), sealIfNeeded);
   return observedMachineOf<State, Command, Result, Batch, Data>({
     ...settings,
     reducer: (state, command, at) => {
@@ -79,8 +85,23 @@ function withOwnData<State, Command, Result, Batch, Data>(
       }
     },
     save: (state) => mapResult(settings.save(state), onSaved),
-    load: (data) => settings.load(copyToDecode(detach(opened(data, immutable) as Data, keep))),
+    load: (data) => settings.load(copyToDecode(detach(opened(asSaved(data), immutable) as Data, keep))),
   });
+}
+
+function asSaved<Data>(data: Data): Data {
+  if (isObject(data)) savedData.add(data);
+  return data;
+}
+
+function sizeOfData(data: unknown): number {
+  if (isSnapshotFile(data)) return data.bytes;
+  try {
+    return byteLength(data) || estimateSize(data);
+  } catch {
+    // A getter has thrown. The store's codec reports that.
+    return 0;
+  }
 }
 
 function changedSnapshot(error: unknown): ReducerVersionError {
@@ -125,13 +146,11 @@ function stateOf(data: unknown, initial: unknown): unknown {
     throw new ConfigError('load', hint);
   }
   const lost = lostClass(initial, data, 4);
-  if (lost !== null) {
-    console.warn(
-      `rxraft: a snapshot has a plain object where initialState has a ${lost}, so this node may ` +
-        'get other results. Give stateMachine save and load that convert it to plain data',
-    );
-  }
-  return data;
+  if (lost === null) return data;
+  const hint =
+    `a snapshot has a plain object where initialState has a ${lost}. Give stateMachine save and ` +
+    'load that convert it to plain data, and back';
+  throw new ConfigError('load', hint);
 }
 
 /** The name of a class near the root that `structuredClone` in an adapter has stripped, or null. */

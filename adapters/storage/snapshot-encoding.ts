@@ -15,6 +15,8 @@ export interface SnapshotEncoding<S, Stored> {
 
 export class SnapshotEncoder<S, Stored> {
   private skipped: LogIndex | null = null;
+  /** Of an unsavable state, since the last snapshot. */
+  private hasWarned = false;
 
   constructor(private readonly encoding: SnapshotEncoding<S, Stored>) {}
 
@@ -25,11 +27,14 @@ export class SnapshotEncoder<S, Stored> {
       const { snapshot } = action;
       if (!snapshot) return action as StorageAction<C, never>;
       try {
-        return { ...action, snapshot: { ...snapshot, data: this.encoding.encode(snapshot.data) } };
+        const data = this.encoding.encode(snapshot.data);
+        this.hasWarned = false;
+        return { ...action, snapshot: { ...snapshot, data } };
       } catch (error) {
         if (!this.encoding.isInLog(snapshot.position)) throw error;
         this.skipped ??= snapshot.position.index;
-        warnOfUnsavedState(error);
+        if (!this.hasWarned) warnOfUnsavedState(error);
+        this.hasWarned = true;
         return { ...action, snapshot: null };
       }
     });

@@ -1,7 +1,8 @@
 /** States that can't be changed in place. */
 import { List } from 'immutable';
 import { describe, expect, it } from 'vitest';
-import { freeze, freezeState, validateRestorable } from '../../adapters/codec/freeze.js';
+import { freeze, freezeState } from '../../adapters/codec/freeze.js';
+import { validateRestorable } from '../../adapters/codec/restorable.js';
 import { encodePieces, PiecesDecoder } from '../../adapters/codec/pieces.js';
 
 interface State {
@@ -113,5 +114,5 @@ it.each<[string, object, string]>([
 
 it('finds no fault in values that a snapshot restores', () => {
   const values = [{}, [undefined, 1], new Map(), new Set(), new Date(0), Uint8Array.of(1), List()];
-  expect(values.filter(validateRestorable)).toEqual([]);
+  expect(values.filter((each) => validateRestorable(each))).toEqual([]);
 });

@@ -5,6 +5,7 @@ import type { StorageInput } from '../../../lib/input.js';
 import type { LogIndex } from '../../../lib/position.js';
 import type { SnapshotStore } from '../../codec/snapshot-store.js';
 import { writeSnapshot } from '../../codec/snapshot-store.js';
+import { isRefusal } from '../../codec/values.js';
 import { errorMessage, NotApplied, OutcomeUnknown } from '../../errors.js';
 import type { StateMachine } from '../../state-machine/state-machine.js';
 import type { Store } from '../../storage/store.js';
@@ -26,6 +27,8 @@ export class SavedState<S> {
   readonly ready$ = this.loaded$.pipe(first((loaded) => loaded === null));
   readonly isLoading$ = this.loaded$.pipe(map((loaded) => loaded !== null));
   private replaceState: ((index: LogIndex) => void) | null = null;
+  /** Of an unsavable state, since the last snapshot. */
+  private hasWarned = false;
 
   constructor(
     readonly state: ReplicatedState,
@@ -56,12 +59,23 @@ export class SavedState<S> {
     try {
       const snapshot = await writeSnapshot(pieces, this.store);
       if (this.archiver) await this.archiver.catchUp();
+      this.hasWarned = false;
       this.onSaved(null);
       return snapshot;
     } catch (error) {
+      if (isRefusal(error)) this.warnOnce(errorMessage(error));
       this.onSaved(errorMessage(error), error instanceof FileFault);
       return undefined;
     }
+  }
+
+  private warnOnce(fault: string): void {
+    if (this.hasWarned) return;
+    this.hasWarned = true;
+    this.state.machine.warn(
+      `the state can't be saved in a snapshot (${fault}). The node goes on, but its log grows. ` +
+        'Keep only plain data, Maps and Sets in the state',
+    );
   }
 
   /** Call `replace` next. */
