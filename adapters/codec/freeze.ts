@@ -235,7 +235,15 @@ export function freezeUntried<T>(state: T): T {
       if (isObject(item) && Object.hasOwn(each, key)) rest.push(item);
     }
   }
+  if (isObject(state)) untried.add(state);
   return state;
+}
+
+const untried = /* @__PURE__ */ new WeakSet();
+
+/** Freezes what `freezeUntried` has left out. Call it before a tried command gets the state. */
+export function freezeRest(state: unknown): void {
+  if (isObject(state) && untried.delete(state)) freeze(state);
 }
 
 function validatePrototype(value: object): string | null {

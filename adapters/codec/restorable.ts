@@ -20,10 +20,11 @@ export function validateRestorable(value: object, values?: readonly unknown[]): 
   }
   if (prototype === Array.prototype || isCollection(value)) return null;
   if (!('isPrototypeOf' in value)) return noPrototype;
+  // A Buffer may be of another realm.
   if (ArrayBuffer.isView(value) && 'readUInt8' in value) return aBuffer;
   const type = builtIns.find((each) => value instanceof each);
   if (type === undefined || prototype === type.prototype) return null;
-  return `a subclass of ${type.name}: use ${type.name} itself`;
+  return type === Uint8Array ? aBuffer : `a subclass of ${type.name}: use ${type.name} itself`;
 }
 
 /** `Object.values` includes named properties. `filter` does not, and both skip holes. */

@@ -26,7 +26,7 @@ import type { NetworkInput } from '../../lib/input.js';
 import type { NodeId } from '../../lib/position.js';
 import { dropAfterDiagram } from '../clock/diagram-end.js';
 import { classLostInClone } from '../codec/lost-class.js';
-import { copyIfOffered } from '../codec/sealed-state.js';
+import { copyIfOffered, loadableStates, savedData } from '../codec/sealed-state.js';
 import { type InstallSnapshot, transfers } from './network.js';
 
 /** What one node sends to another, as the input that the receiver will get. */
@@ -160,6 +160,8 @@ function cloneSnapshot<C, S>(
   const sealedCopy = copyIfOffered(data);
   const snapshot = { ...structuredClone(head), data: sealedCopy ?? structuredClone(data) };
   const lost = sealedCopy === null ? classLostInClone(data, snapshot.data) : null;
+  // A state machine keeps the data of its snapshots from changing, so the nodes can share it.
+  if (lost !== null && [loadableStates, savedData].some((all) => all.has(data as object))) return packet;
   if (lost !== null) onLostClass(lost);
   return { ...packet, input: { ...input, snapshot } };
 }

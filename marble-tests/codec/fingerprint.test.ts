@@ -28,7 +28,7 @@ it('a snapshot keeps the fingerprint', async () => {
     const restored = await decodePieces(encodePieces(value, options), options);
     expect(fingerprintOf(restored)).toBe(fingerprintOf(value));
   };
-  await keeps([values, -0, new Array(3)]);
+  await keeps([values, -0, [undefined]]);
   await fc.assert(fc.asyncProperty(anything, keeps));
 });
 

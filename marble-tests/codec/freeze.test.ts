@@ -1,7 +1,11 @@
 /** States that can't be changed in place. */
-import { List } from 'immutable';
+import { createSlice } from '@reduxjs/toolkit';
+import fc from 'fast-check';
+import { produce } from 'immer';
+import { List, OrderedMap, OrderedSet, Range, Record as RecordOf } from 'immutable';
 import { describe, expect, it } from 'vitest';
-import { freeze, freezeState } from '../../adapters/codec/freeze.js';
+import { z } from 'zod';
+import { freeze, freezeRest, freezeState, freezeUntried, isChangeInPlace, isStateRefusal } from '../../adapters/codec/freeze.js';
 import { validateRestorable } from '../../adapters/codec/restorable.js';
 import { encodePieces, PiecesDecoder } from '../../adapters/codec/pieces.js';
 
@@ -58,15 +62,128 @@ describe('a frozen state', () => {
     expect(all.list.hashCode()).toBe(List([1]).hashCode());
   });
 
-  it('is not searched again for what is frozen', () => {
-    const old = freeze({ a: { b: 1 } });
+  it.each<[string, (old: object) => [before: unknown, after: unknown]]>([
+    ['at the same place', (old) => [{ old }, { old, new: {} }]],
+    ['in a list that has lost items', (old) => [[{}, {}, {}, old], [old]]],
+    ['in a list that has gained one', (old) => [[old], [{}, old]]],
+    ['in a Map', (old) => [new Map([[1, old]]), new Map([[1, old], [2, {}]])]],
+    ['in an OrderedMap', (old) => {
+      const map = OrderedMap(Range(0, 2000).map((key) => [key, old]));
+      return [map, map.set(2000, {}).set(7, {})];
+    }],
+    ['in a large part that has moved', (old) => {
+      const part = [old, ...Array.from({ length: 100 }, () => ({}))];
+      return [{ open: part }, { closed: part }];
+    }],
+  ])('is not searched again for what the previous state has %s', (_, statesWith) => {
     let reads = 0;
-    const watched = new Proxy(old, {
-      get: (...args): unknown => ((reads += 1), Reflect.get(...args)),
-    });
-    freeze({ old: watched, new: {} });
+    const old = new Proxy({ a: 1 }, { ownKeys: (target) => ((reads += 1), Reflect.ownKeys(target)) });
+    const [before, after] = statesWith(old);
+    freezeState(before);
+    reads = 0;
+    freezeState(after, before);
     expect(reads).toBe(0);
   });
+
+  it('may be very deep, or have a getter that throws', () => {
+    const last = {};
+    let list = last;
+    for (let count = 0; count < 100_000; count += 1) list = { next: list };
+    const broken = { get field(): never { throw new Error('no'); } };
+    freeze([broken, list]);
+    expect(Object.isFrozen(last)).toBe(true);
+  });
+});
+
+class Account {
+  balance = 5;
+}
+
+function errorOf(step: () => unknown): unknown {
+  try {
+    return step();
+  } catch (error) {
+    return error;
+  }
+}
+
+describe.each([freeze, freezeState])('%o', (frozen) => {
+  const rows = (length: number) => Array.from({ length }, () => ({ balance: 5 }));
+
+  it.each<[string, (row: Account) => unknown]>([
+    ['an OrderedMap', (row) => OrderedMap([...rows(5000), row, ...rows(40)].entries())],
+    ['a List', (row) => List([row, ...rows(5000)])],
+    ['an OrderedSet', (row) => OrderedSet([row])],
+    ['a Record', (row) => RecordOf({ row: {}, endless: Range(0, Infinity) })({ row })],
+    ['a key of a Map', (row) => new Map([[row, 1]])],
+    ['an object that the program has frozen', (row) => Object.freeze({ row })],
+    ['an instance', (row) => Object.assign(new Account(), { row })],
+  ])('makes a change throw within %s', (_, around) => {
+    for (const row of [{ balance: 5 }, new Account()]) {
+      frozen(around(row));
+      expect(errorOf(() => (row.balance -= 5))).toSatisfy(isChangeInPlace);
+    }
+  });
+
+  it('makes the setters of a Date throw, and keeps it equal to others', () => {
+    const { at } = frozen({ at: new Date(0) });
+    expect(errorOf(() => at.setUTCHours(1))).toSatisfy(isChangeInPlace);
+    expect(at).toStrictEqual(new Date(0));
+    expect(new Date(at).setTime(1)).toBe(1);
+  });
+});
+
+it('freezes each new value of immutable collections, which go on working', () => {
+  // These keys have equal hashes, and a node with many of them builds an index when it is read.
+  const keyOf = (key: number) => key.toString(2).padStart(8, '0').replace(/./g, (bit) => (bit === '0' ? 'Aa' : 'BB'));
+  const steps = fc.array(fc.tuple(fc.nat(3), fc.nat(200)), { size: 'large' });
+  const property = fc.property(steps, (all) => {
+    let state = freezeState({ map: OrderedMap<unknown, object>(), list: List<object>() });
+    for (const [kind, key] of all) {
+      const { map, list } = state;
+      const next = [
+        () => ({ map: map.set(key, {}), list: list.push({}) }),
+        () => ({ map: map.set(keyOf(key), [{}]), list: list.unshift({}) }),
+        () => ({ map: map.delete(key).delete(keyOf(key)), list: list.shift() }),
+        () => ({ map: map.withMutations((each) => each.set(key, {})), list: list.set(key, {}) }),
+      ][kind]?.();
+      state = freezeState(next ?? state, state);
+      expect([...state.map.values(), ...state.list].every(Object.isFrozen)).toBe(true);
+      expect(state.map.keySeq().every((each) => state.map.has(each))).toBe(true);
+    }
+  });
+  fc.assert(property, { numRuns: 30 });
+});
+
+it('takes the states of zod, immer and Redux Toolkit', () => {
+  const parsed = z.object({ list: z.array(z.number().optional()), byId: z.record(z.string(), z.date()) })
+    .parse({ list: [1, undefined], byId: { a: new Date(0) } });
+  const first = freezeState(parsed);
+  const second = freezeState(produce(first, ({ list }) => void list.push(2)), first);
+  const { reducer, actions } = createSlice({
+    name: 'lists',
+    initialState: second,
+    reducers: { drop: ({ list }) => void list.shift() },
+  });
+  expect(freezeState(reducer(second, actions.drop()), second).list).toEqual([undefined, 2]);
+});
+
+it('a refusal names the path, also within a collection', () => {
+  const orders = OrderedMap(Range(0, 100).map((key): [string, unknown] => [`o${key}`, {}]));
+  const before = freezeState({ orders });
+  const after = { orders: orders.set('o7', { lines: [1, new Array(2)] }) };
+  const error = errorOf(() => freezeState(after, before));
+  expect(String(error)).toMatch(/holes.* \(at state\.orders\.get\("o7"\)\.lines\[1\]\)$/);
+  expect([isStateRefusal(error), isChangeInPlace(error)]).toEqual([true, false]);
+});
+
+it('an untried entry may leave holes, dates and values of collections open until a tried one', () => {
+  const row = { balance: 5 };
+  const state = freezeUntried({ cells: new Array(9), at: new Date(0), rows: List([row]) });
+  expect([state.at.setTime(1), (row.balance -= 5)]).toEqual([1, 0]);
+  expect(errorOf(() => freezeUntried([Object.create(null)]))).toSatisfy(isStateRefusal);
+  freezeRest(state);
+  expect(errorOf(() => (row.balance -= 5))).toSatisfy(isChangeInPlace);
 });
 
 /** As the Buffer of Node. */
@@ -81,7 +198,7 @@ it.each([
 });
 
 it('refuses a match with named groups in a state: a snapshot would lose the groups', () => {
-  expect(() => freezeState({ match: /(?<user>\w+)@/.exec('a@') })).toThrow('without a prototype');
+  expect(() => freezeState({ match: /(?<user>\w+)@/.exec('a@') })).toThrow('such as a match');
 });
 
 it('does not visit the holes of a sparse array', () => {

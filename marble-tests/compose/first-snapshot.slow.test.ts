@@ -77,17 +77,19 @@ describe.each([inMemory, onDisk, inPages, inFiles, ofGuide].map(named))('%s', (_
     expect([trio.installed.has('c'), warnings]).toEqual([true, []]);
   });
 
-  it('a reducer that works in place gives equal states, and a warning', async () => {
+  it('a reducer that works in place gives equal states with its own save and load', async () => {
     const trio = await run(wiring, () => ({
       initialState: { log: [] as number[] },
       reducer: (state, command) => (state.log.push(command), { state, result: null }),
+      save: (state) => state,
+      load: (state) => state,
     }));
     await expect.poll(() => trio.states().map(({ log }) => log.at(-1))).toEqual([13, 13, 13]);
     const [first] = trio.states();
     expect(trio.states()).toEqual([first, first, first]);
     expect(first?.log).toEqual(first?.log.toSorted((a, b) => a - b));
     expect(trio.installed).toContain('c');
-    expect(warnings).toContainEqual(expect.stringContaining('change its state in place'));
+    expect(warnings).toEqual([]);
   });
 });
 
@@ -125,19 +127,11 @@ it.each(['broadcastChannel', 'websocketNetwork', "the guide's network"] as const
   },
 );
 
-it('a class that an adapter has stripped from a snapshot is reported', async () => {
-  await run(inMemory, ofClass);
-  await expect
-    .poll(() => warnings)
-    .toContainEqual(expect.stringContaining('where initialState has a Seen'));
-});
-
-it('a class that memoryNetwork strips is reported, also if initialState lacks it', async () => {
-  await run(
-    inMemory,
-    pure(new Map<number, Seen>(), (map, key) => new Map(map).set(key, new Seen())),
-  );
-  await expect.poll(() => warnings).toContainEqual(expect.stringContaining('the class Seen'));
+it('a state with classes reaches a late node whole over memoryNetwork', async () => {
+  const trio = await run(inMemory, ofClass);
+  const state = { seen: new Seen(new Set(all)) };
+  await expect.poll(() => trio.states()).toStrictEqual([state, state, state]);
+  expect([trio.installed.has('c'), warnings]).toEqual([true, []]);
 });
 
 it('files on a network that sends only their names end the late node with the remedy', async () => {

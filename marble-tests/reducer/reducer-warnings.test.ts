@@ -63,13 +63,32 @@ it('a warning that can not be reported does not change what a command does', () 
   expect([application.state, fail.mock.calls.length]).toEqual([30, 1]);
 });
 
-it('the state check warns once of values in an OrderedMap that a snapshot would change', () => {
-  const initialState = OrderedMap({ a: { match: /a/.exec('a') }, b: { match: /b/.exec('b') } });
-  const reducer = () => ({ state: initialState, result: null });
-  const warn = vi.fn();
-  const application = new ReducerMachine({ reducer, initialState }, codecsOf(), warn);
+it('a state of an old log that a snapshot would change has a checksum, but no snapshot', () => {
+  const reducer = () => ({ state: { cells: new Array<number>(9) }, result: null });
+  const codecs = codecsOf();
+  const application = new ReducerMachine({ reducer, initialState: { cells: [] } }, codecs);
+  application.apply(codecs.commands.encode(null), { term: 1, index: 1, offset: 0 });
   expect([...application.checksums()]).toEqual([expect.any(Number)]);
-  expect(warn.mock.calls).toEqual([[expect.stringContaining('use [...array]')]]);
+  expect(() => [...application.snapshot()]).toThrow('use [...array] (at state.cells)');
+});
+
+it('-0 and 0 have one checksum, which nodes of each release compare', () => {
+  const checksumsOf = (initialState: number[]) => {
+    const reducer = () => ({ state: initialState, result: null });
+    return [...new ReducerMachine({ reducer, initialState }, codecsOf()).checksums()];
+  };
+  expect(checksumsOf([-0])).toEqual(checksumsOf([0]));
+});
+
+it('a migrate that a log may have already is not refused for holes, and its state is frozen', () => {
+  const reducer = <State>(state: State) => ({ state, result: null });
+  const migrate = () => ({ cells: new Array<number>(2), at: new Date(0) });
+  const previous = { reducer, initialState: 0 };
+  const { state } = new ReducerMachine(
+    { reducer, initialState: migrate(), version: 2, migrate, previous },
+    codecsOf(),
+  );
+  expect(() => state.at.setTime(1)).toThrow('in place');
 });
 
 it('a state that can be encoded only in part has no checksum', () => {

@@ -1,5 +1,5 @@
 /** Nodes whose states differ, although they have applied the same log. */
-import { asyncScheduler, BehaviorSubject, lastValueFrom, NEVER, of } from 'rxjs';
+import { asyncScheduler, BehaviorSubject, firstValueFrom, lastValueFrom, NEVER, of } from 'rxjs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { compareStates } from '../../adapters/replica/duties/state-checks.js';
 import { outcomeOf, pass } from '../stepped-time.js';
@@ -116,6 +116,27 @@ it('equal states are no reason to end, nor are those with a NaN, whose bytes can
     expect(await outcomeOf(cluster.node(id).read((sum) => sum))).toBe(NaN);
   }
   expect(warnings).toEqual([]);
+});
+
+it('a node with another state ends, also if the others have a NaN', async () => {
+  await restart('b', (sum, by) => ({ state: 1, result: sum + by }));
+  await outcomeOf(cluster.node('a').dispatch(NaN));
+  const ended = outcomeOf(lastValueFrom(cluster.node('b').status$));
+  await passCheck();
+  expect(await ended).toMatchObject({ name: 'StateDiffers' });
+});
+
+it('a state that can not be saved is reported once, with its path, and in the status', async () => {
+  class Order {}
+  const reducer = () => ({ state: { orders: new Map([[7, new Order()]]) }, result: 0 });
+  await outcomeOf(cluster.node('a').stop());
+  cluster.start('a', { reducer: reducer as unknown as Sum, snapshotEvery: { entries: 1 } });
+  await cluster.leader();
+  for (const by of [1, 2, 3]) await outcomeOf(cluster.node('a').dispatch(by));
+  await pass(100);
+  const fault = /an instance of Order .*at state\.orders\.get\(7\)/;
+  expect(warnings.filter((text) => text.includes('log grows'))).toEqual([expect.stringMatching(fault)]);
+  expect((await firstValueFrom(cluster.node('a').status$)).snapshotFault).toMatch(fault);
 });
 
 it('a state that can not be encoded gives a warning, and ends no node', async () => {

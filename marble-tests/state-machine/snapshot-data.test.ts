@@ -2,8 +2,9 @@
 import { OrderedMap } from 'immutable';
 import { Subject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { stateCodec } from '../../adapters/codec/state-codec.js';
-import { byteCodec, valueCodec } from '../../adapters/codec/values.js';
+import { snapshotCodec, stateCodec } from '../../adapters/codec/state-codec.js';
+import { byteCodec, textCodec, valueCodec } from '../../adapters/codec/values.js';
+import { inlineSnapshots } from '../../adapters/codec/snapshot-store.js';
 import type { StateMachineOptions } from '../../adapters/state-machine/state-machine.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import { encodedSnapshots, saveAndLoad, StoreError } from '../../adapters/storage/index.js';
@@ -102,6 +103,53 @@ describe('with its own save and load', () => {
     expect([warnings, node.errors]).toEqual([[], []]);
   });
 
+  describe('that share an instance of a class with the snapshot', () => {
+    class Till {
+      constructor(public sum: number) {}
+    }
+    const afterSnapshot = (add: (till: Till) => Till) => {
+      const reducer = (till: Till) => ({ state: add(till), result: null });
+      const node = run({ reducer, initialState: new Till(0), save: same, load: same });
+      node.machine.takeSnapshot();
+      node.apply(1);
+      expect(node.snapshots).toEqual([new Till(0)]);
+      return node;
+    };
+
+    it('a reducer that copies goes on', () => {
+      const { machine, errors } = afterSnapshot(({ sum }) => new Till(sum + 1));
+      expect([machine.state, errors]).toEqual([new Till(1), []]);
+    });
+
+    it('a reducer that changes it ends the node, instead of skipping the command', () => {
+      const { errors } = afterSnapshot((till) => ((till.sum += 1), till));
+      expect(String(errors)).toContain('Let save convert instances');
+    });
+  });
+
+  it('a Buffer in the data comes back as a Uint8Array', () => {
+    class Buffer extends Uint8Array {}
+    const save = () => ({ bytes: Buffer.of(1) });
+    const node = run({ reducer: copying, initialState: sums(0), save, load: () => sums(0) });
+    node.machine.takeSnapshot();
+    const states = stateCodec(valueCodec());
+    expect(states.decode(states.encode(node.snapshots[0]))).toStrictEqual({ bytes: Uint8Array.of(1) });
+  });
+
+  it('JSON may turn into text what load can restore, but may not drop a Map', () => {
+    const json = snapshotCodec<unknown>({
+      encode: (data) => textCodec.encode(JSON.stringify(data)),
+      decode: (bytes) => JSON.parse(textCodec.decode(bytes)) as unknown,
+    });
+    const encode = (data: unknown) => () => {
+      const node = run<Sums, unknown>({ reducer: copying, initialState: sums(0), save: () => data, load: () => sums(0) });
+      node.machine.takeSnapshot();
+      return json.encode(node.snapshots[0]);
+    };
+    expect(encode({ at: new Date(0), till: new (class { sum = 0; })() })).not.toThrow();
+    expect(encode(sums(0))).toThrow('(at state.byName)');
+  });
+
   it('the snapshot has copies of bytes, dates and Sets, and keeps a cycle', () => {
     const parts = () => ({ bytes: Uint8Array.of(1), at: new Date(1), tags: new Set([[1]]) });
     const initialState = { ...parts(), self: {} };
@@ -132,13 +180,41 @@ it('a thenable of save or load is called once, and used as soon as it settles', 
   expect([node.snapshots, settles.length]).toEqual([[sums(11)], 2]);
 });
 
-it('a plain snapshot of a class without methods is not reported', () => {
+it('the default load refuses a class that an adapter has stripped, unless it has no methods', () => {
   class Fields {
     sum = 0;
   }
-  const reducer = (state: Fields) => ({ state, result: null });
-  run({ reducer, initialState: new Fields() }).restore(structuredClone(new Fields()));
-  expect(warnings).toEqual([]);
+  class Till extends Fields {
+    isEmpty(): boolean {
+      return this.sum === 0;
+    }
+  }
+  const errorsOf = (initialState: Fields) => {
+    const node = run({ reducer: (state) => ({ state, result: null }), initialState });
+    node.restore(structuredClone(initialState));
+    return node.errors;
+  };
+  expect(errorsOf(new Fields())).toEqual([]);
+  expect(errorsOf(new Till())).toMatchObject([{ name: 'ConfigError', field: 'load' }]);
+});
+
+it.each([
+  ['the state itself', {}],
+  ['saveAndLoad', saveAndLoad(inlineSnapshots)],
+  ['an own save', { save: (state: unknown) => ({ state }), load: () => [] }],
+])('with %s, the next snapshot waits for a log of a quarter of its size', async (_, options) => {
+  const { apply, snapshots } = run<unknown, unknown>({
+    reducer: (state) => ({ state, result: null }),
+    initialState: Array<string>(800).fill('x'.repeat(100)),
+    snapshotEvery: { entries: 1 },
+    ...(options as object),
+  });
+  // Each command counts as about 200 bytes.
+  for (const [commands, count] of [[1, 1], [80, 1], [40, 2]] as const) {
+    for (let done = 0; done < commands; done += 1) apply(1);
+    await new Promise((resolve) => setTimeout(resolve));
+    expect(snapshots).toHaveLength(count);
+  }
 });
 
 describe('if save fails', () => {
@@ -156,11 +232,12 @@ describe('if save fails', () => {
     ['JSON.stringify', () => JSON.stringify(1n)],
     ['structuredClone', () => structuredClone(() => 1)],
     ['a promise of a codec', async () => valueCodec().encode(Symbol('s'))],
-  ])('as %s does, the node warns and goes on', async (_, save) => {
+  ])('as %s does, the node warns once and goes on', async (_, save) => {
     const { machine, apply, snapshots, errors } = fails(save);
-    for (const count of [1, 2]) {
-      apply(1);
-      await expect.poll(() => warnings).toHaveLength(count);
+    for (const by of [1, 1]) {
+      apply(by);
+      await new Promise((resolve) => setTimeout(resolve));
+      expect(warnings).toHaveLength(1);
     }
     expect([machine.state, snapshots, errors]).toEqual([sums(2), [], []]);
   });
