@@ -161,7 +161,8 @@ function cloneSnapshot<C, S>(
   const snapshot = { ...structuredClone(head), data: sealedCopy ?? structuredClone(data) };
   const lost = sealedCopy === null ? classLostInClone(data, snapshot.data) : null;
   // A state machine keeps the data of its snapshots from changing, so the nodes can share it.
-  if (lost !== null && [loadableStates, savedData].some((all) => all.has(data as object))) return packet;
+  if (lost !== null && [loadableStates, savedData].some((all) => all.has(data as object)))
+    return packet;
   if (lost !== null) onLostClass(lost);
   return { ...packet, input: { ...input, snapshot } };
 }

@@ -23,7 +23,10 @@ import { observedMachineOf } from './with-applied.js';
  * snapshot needs no copy. Throws a ConfigError.
  */
 export function withSnapshotData<State, Command, Result, Batch, Data>(
-  options: Pick<StateMachineOptions<State, Command, Result, Batch, Data>, 'save' | 'load' | 'sizeOfSnapshot'>,
+  options: Pick<
+    StateMachineOptions<State, Command, Result, Batch, Data>,
+    'save' | 'load' | 'sizeOfSnapshot'
+  >,
   given: StateMachineSettings<State, Command, Result, Batch, Data>,
 ): StateMachine<State, Command, Result, Batch, Data> {
   const store = storeOfSaveAndLoad<Data>(options.save, options.load);
@@ -85,7 +88,8 @@ function withOwnData<State, Command, Result, Batch, Data>(
       }
     },
     save: (state) => mapResult(settings.save(state), onSaved),
-    load: (data) => settings.load(copyToDecode(detach(opened(asSaved(data), immutable) as Data, keep))),
+    load: (data) =>
+      settings.load(copyToDecode(detach(opened(asSaved(data), immutable) as Data, keep))),
   });
 }
 

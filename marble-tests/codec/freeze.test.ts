@@ -5,7 +5,14 @@ import { produce } from 'immer';
 import { List, OrderedMap, OrderedSet, Range, Record as RecordOf } from 'immutable';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { freeze, freezeRest, freezeState, freezeUntried, isChangeInPlace, isStateRefusal } from '../../adapters/codec/freeze.js';
+import {
+  freeze,
+  freezeRest,
+  freezeState,
+  freezeUntried,
+  isChangeInPlace,
+  isStateRefusal,
+} from '../../adapters/codec/freeze.js';
 import { validateRestorable } from '../../adapters/codec/restorable.js';
 import { encodePieces, PiecesDecoder } from '../../adapters/codec/pieces.js';
 
@@ -66,18 +73,36 @@ describe('a frozen state', () => {
     ['at the same place', (old) => [{ old }, { old, new: {} }]],
     ['in a list that has lost items', (old) => [[{}, {}, {}, old], [old]]],
     ['in a list that has gained one', (old) => [[old], [{}, old]]],
-    ['in a Map', (old) => [new Map([[1, old]]), new Map([[1, old], [2, {}]])]],
-    ['in an OrderedMap', (old) => {
-      const map = OrderedMap(Range(0, 2000).map((key) => [key, old]));
-      return [map, map.set(2000, {}).set(7, {})];
-    }],
-    ['in a large part that has moved', (old) => {
-      const part = [old, ...Array.from({ length: 100 }, () => ({}))];
-      return [{ open: part }, { closed: part }];
-    }],
+    [
+      'in a Map',
+      (old) => [
+        new Map([[1, old]]),
+        new Map([
+          [1, old],
+          [2, {}],
+        ]),
+      ],
+    ],
+    [
+      'in an OrderedMap',
+      (old) => {
+        const map = OrderedMap(Range(0, 2000).map((key) => [key, old]));
+        return [map, map.set(2000, {}).set(7, {})];
+      },
+    ],
+    [
+      'in a large part that has moved',
+      (old) => {
+        const part = [old, ...Array.from({ length: 100 }, () => ({}))];
+        return [{ open: part }, { closed: part }];
+      },
+    ],
   ])('is not searched again for what the previous state has %s', (_, statesWith) => {
     let reads = 0;
-    const old = new Proxy({ a: 1 }, { ownKeys: (target) => ((reads += 1), Reflect.ownKeys(target)) });
+    const old = new Proxy(
+      { a: 1 },
+      { ownKeys: (target) => ((reads += 1), Reflect.ownKeys(target)) },
+    );
     const [before, after] = statesWith(old);
     freezeState(before);
     reads = 0;
@@ -89,7 +114,11 @@ describe('a frozen state', () => {
     const last = {};
     let list = last;
     for (let count = 0; count < 100_000; count += 1) list = { next: list };
-    const broken = { get field(): never { throw new Error('no'); } };
+    const broken = {
+      get field(): never {
+        throw new Error('no');
+      },
+    };
     freeze([broken, list]);
     expect(Object.isFrozen(last)).toBe(true);
   });
@@ -135,7 +164,11 @@ describe.each([freeze, freezeState])('%o', (frozen) => {
 
 it('freezes each new value of immutable collections, which go on working', () => {
   // These keys have equal hashes, and a node with many of them builds an index when it is read.
-  const keyOf = (key: number) => key.toString(2).padStart(8, '0').replace(/./g, (bit) => (bit === '0' ? 'Aa' : 'BB'));
+  const keyOf = (key: number) =>
+    key
+      .toString(2)
+      .padStart(8, '0')
+      .replace(/./g, (bit) => (bit === '0' ? 'Aa' : 'BB'));
   const steps = fc.array(fc.tuple(fc.nat(3), fc.nat(200)), { size: 'large' });
   const property = fc.property(steps, (all) => {
     let state = freezeState({ map: OrderedMap<unknown, object>(), list: List<object>() });
@@ -156,10 +189,14 @@ it('freezes each new value of immutable collections, which go on working', () =>
 });
 
 it('takes the states of zod, immer and Redux Toolkit', () => {
-  const parsed = z.object({ list: z.array(z.number().optional()), byId: z.record(z.string(), z.date()) })
+  const parsed = z
+    .object({ list: z.array(z.number().optional()), byId: z.record(z.string(), z.date()) })
     .parse({ list: [1, undefined], byId: { a: new Date(0) } });
   const first = freezeState(parsed);
-  const second = freezeState(produce(first, ({ list }) => void list.push(2)), first);
+  const second = freezeState(
+    produce(first, ({ list }) => void list.push(2)),
+    first,
+  );
   const { reducer, actions } = createSlice({
     name: 'lists',
     initialState: second,

@@ -14,7 +14,8 @@ class Order {
   id = 1;
 }
 
-const through = (codec: Codec<unknown>) => async (state: unknown) => codec.decode(codec.encode(state));
+const through = (codec: Codec<unknown>) => async (state: unknown) =>
+  codec.decode(codec.encode(state));
 const files = saveAndLoad(inlineSnapshots);
 
 describe.each<[string, (state: unknown) => Promise<unknown>]>([
@@ -60,7 +61,9 @@ describe("a user's codec for snapshots", () => {
     ['an instance of Order as a plain object', new Order()],
     ['NaN as null', NaN],
   ])('is refused if it gives back %s', (change, value) => {
-    expect(() => snapshotCodec(json).encode({ rows: [value] })).toThrow(`${change} (at state.rows[0])`);
+    expect(() => snapshotCodec(json).encode({ rows: [value] })).toThrow(
+      `${change} (at state.rows[0])`,
+    );
   });
 
   it('is refused if it can not decode its own bytes', () => {

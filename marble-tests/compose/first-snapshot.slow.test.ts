@@ -81,7 +81,7 @@ describe.each([inMemory, onDisk, inPages, inFiles, ofGuide].map(named))('%s', (_
     const trio = await run(wiring, () => ({
       initialState: { log: [] as number[] },
       reducer: (state, command) => (state.log.push(command), { state, result: null }),
-      save: (state) => state,
+      save: (state) => state as never,
       load: (state) => state,
     }));
     await expect.poll(() => trio.states().map(({ log }) => log.at(-1))).toEqual([13, 13, 13]);

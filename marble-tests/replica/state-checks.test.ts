@@ -135,7 +135,9 @@ it('a state that can not be saved is reported once, with its path, and in the st
   for (const by of [1, 2, 3]) await outcomeOf(cluster.node('a').dispatch(by));
   await pass(100);
   const fault = /an instance of Order .*at state\.orders\.get\(7\)/;
-  expect(warnings.filter((text) => text.includes('log grows'))).toEqual([expect.stringMatching(fault)]);
+  expect(warnings.filter((text) => text.includes('log grows'))).toEqual([
+    expect.stringMatching(fault),
+  ]);
   expect((await firstValueFrom(cluster.node('a').status$)).snapshotFault).toMatch(fault);
 });
 

@@ -133,7 +133,9 @@ describe('with its own save and load', () => {
     const node = run({ reducer: copying, initialState: sums(0), save, load: () => sums(0) });
     node.machine.takeSnapshot();
     const states = stateCodec(valueCodec());
-    expect(states.decode(states.encode(node.snapshots[0]))).toStrictEqual({ bytes: Uint8Array.of(1) });
+    expect(states.decode(states.encode(node.snapshots[0]))).toStrictEqual({
+      bytes: Uint8Array.of(1),
+    });
   });
 
   it('JSON may turn into text what load can restore, but may not drop a Map', () => {
@@ -142,11 +144,23 @@ describe('with its own save and load', () => {
       decode: (bytes) => JSON.parse(textCodec.decode(bytes)) as unknown,
     });
     const encode = (data: unknown) => () => {
-      const node = run<Sums, unknown>({ reducer: copying, initialState: sums(0), save: () => data, load: () => sums(0) });
+      const node = run<Sums, unknown>({
+        reducer: copying,
+        initialState: sums(0),
+        save: () => data,
+        load: () => sums(0),
+      });
       node.machine.takeSnapshot();
       return json.encode(node.snapshots[0]);
     };
-    expect(encode({ at: new Date(0), till: new (class { sum = 0; })() })).not.toThrow();
+    expect(
+      encode({
+        at: new Date(0),
+        till: new (class {
+          sum = 0;
+        })(),
+      }),
+    ).not.toThrow();
     expect(encode(sums(0))).toThrow('(at state.byName)');
   });
 
@@ -210,7 +224,11 @@ it.each([
     ...(options as object),
   });
   // Each command counts as about 200 bytes.
-  for (const [commands, count] of [[1, 1], [80, 1], [40, 2]] as const) {
+  for (const [commands, count] of [
+    [1, 1],
+    [80, 1],
+    [40, 2],
+  ] as const) {
     for (let done = 0; done < commands; done += 1) apply(1);
     await new Promise((resolve) => setTimeout(resolve));
     expect(snapshots).toHaveLength(count);
