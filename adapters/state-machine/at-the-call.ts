@@ -1,4 +1,5 @@
 /** An Observable sends its arguments as they were at the call, however late it is subscribed. */
+import { differenceOf } from '../codec/difference.js';
 import { changedArguments } from '../errors.js';
 
 /** Takes the name of a method, and the function that builds its request of plain data and bytes. */
@@ -29,7 +30,10 @@ export function atTheCall(
 /** A codec that encrypts gives other bytes each time, so a difference must be repeatable. */
 function hasChanged(first: unknown, build: () => unknown): boolean {
   const { request } = outcomeOf(build);
-  return !isSame(first, request) && isSame(request, outcomeOf(build).request);
+  return (
+    differenceOf(first, request) !== null &&
+    differenceOf(request, outcomeOf(build).request) === null
+  );
 }
 
 function outcomeOf<T>(build: () => T): { request: T } | { request?: never; error: unknown } {
@@ -38,19 +42,4 @@ function outcomeOf<T>(build: () => T): { request: T } | { request?: never; error
   } catch (error) {
     return { error };
   }
-}
-
-function isSame(a: unknown, b: unknown): boolean {
-  if (a === b && typeof a === 'object') return true;
-  if (typeof a !== 'object' || typeof b !== 'object' || !a || !b) return Object.is(a, b);
-  if (a instanceof Uint8Array && b instanceof Uint8Array) {
-    // A loop is several times as fast as `every`.
-    for (let at = 0; at < a.length; at += 1) if (a[at] !== b[at]) return false;
-    return a.length === b.length;
-  }
-  const [own, other] = [Object.entries(a), Object.entries(b)];
-  return (
-    own.length === other.length &&
-    own.every(([field, part], at) => field === other[at]?.[0] && isSame(part, other[at][1]))
-  );
 }
