@@ -9,6 +9,7 @@ import type { LogPosition } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
 import { decodeApart, encodeApart } from './isolation.js';
 import { DecodeError, pack, unpackList } from './message-pack.js';
+import { encodeBatch } from './round-trip.js';
 import type { Codec } from './values.js';
 
 export function packEntries<C>(entries: LogEntries<C>, commands: Codec<C>): Uint8Array {
@@ -21,7 +22,7 @@ export function fieldsOfEntries<C>(entries: LogEntries<C>, commands: Codec<C>): 
   if (fault !== null) throw new RangeError(`the entries can't be packed: ${fault}`);
   const { prevPosition, length, terms, configs } = entries;
   const column = entries.commands?.map((command) =>
-    command === undefined ? null : encodeApart(commands, command),
+    command === undefined ? null : encodeBatch(commands, command),
   );
   return [
     prevPosition.term,

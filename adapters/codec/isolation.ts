@@ -18,6 +18,11 @@ export function isTrusted(method: unknown): boolean {
   return trustedFunctions.has(method as object);
 }
 
+export function isTrustedCodec(codec: object): boolean {
+  const { encode, decode } = Object(codec) as Record<string, unknown>;
+  return isTrusted(encode) && isTrusted(decode);
+}
+
 /** A Buffer stays a Buffer. A value that is no byte array stays as it is. */
 export function copyIfBytes<T>(value: T): T {
   if (value instanceof ArrayBuffer) return value.slice(0) as T;
@@ -62,8 +67,7 @@ export function decodeApart<T>(codec: Codec<T>, bytes: Uint8Array): T {
 
 /** The same as a codec. A trusted one stays as it is, and so does a missing one. */
 export function isolated<T>(codec: Codec<T>): Codec<T> {
-  const { encode, decode } = Object(codec) as Record<string, unknown>;
-  if (!codec || (isTrusted(encode) && isTrusted(decode))) return codec;
+  if (!codec || isTrustedCodec(codec)) return codec;
   return trusted({
     encode: (value) => encodeApart(codec, value),
     decode: (bytes) => decodeApart(codec, bytes),

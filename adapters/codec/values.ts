@@ -59,7 +59,7 @@ export const textCodec: Codec<string> = /* @__PURE__ */ trusted({
   },
 });
 
-const valueCodecs = new WeakSet();
+const valueCodecs = new WeakMap<object, Required<ValueCodecOptions>>();
 
 /** For each `encode` of a `valueCodec`, the same without its copy. */
 const temporaryEncoders = new WeakMap<object, (value: never) => Uint8Array>();
@@ -102,7 +102,7 @@ export function valueCodec<T>(options: ValueCodecOptions = {}): Codec<T> {
     },
     heapBytes: (bytes) => heapBytesOf(bytes, { depth }),
   };
-  valueCodecs.add(trusted(codec));
+  valueCodecs.set(trusted(codec), { depth, bytes: limit });
   return Object.defineProperty(codec, '$options', { value: { ...options } });
 }
 
@@ -116,6 +116,11 @@ export function encodeForCopy<T>(codec: Codec<T>, value: T): Uint8Array {
 export function optionsOfValueCodec(codec: object | undefined): ValueCodecOptions | undefined {
   const { $options } = Object(codec) as { readonly $options?: ValueCodecOptions };
   return Object.hasOwn(Object(codec) as object, '$options') ? $options : undefined;
+}
+
+/** Undefined unless this copy of rxraft has made the codec with `valueCodec`. */
+export function limitsOfValueCodec(codec: object): Required<ValueCodecOptions> | undefined {
+  return valueCodecs.get(codec);
 }
 
 /** Whether the codec is known to return new bytes, which need no further copy. */

@@ -4,12 +4,12 @@ import { NotApplied, OutcomeUnknown } from '../errors.js';
 import type { RpcClientOptions } from '../rpc/client.js';
 import { webDialer } from '../rpc/connection.js';
 import { failureError, isFailure } from '../rpc/protocol.js';
-import { ClusterClient, encoded } from '../replica/cluster-client.js';
+import { ClusterClient } from '../replica/cluster-client.js';
 import { atTheCall } from '../state-machine/at-the-call.js';
 import { oncePerOutcome } from '../state-machine/once-per-outcome.js';
 import { validateRequestId } from '../replica/requests/command-log.js';
 import type { ReplicaCodecs } from './codecs.js';
-import { codecsOf } from './codecs.js';
+import { codecsOf, encodeCommand } from './codecs.js';
 import type { DispatchOptions } from './options.js';
 
 export {
@@ -75,7 +75,7 @@ export function client<Command, Result>(
   const encode =
     (command: Command): (() => Uint8Array) =>
     () =>
-      encoded(commands, command, 'command');
+      encodeCommand(commands, command);
   const kept = atTheCall();
   const send = async (bytesOf: () => Uint8Array, how: DispatchOptions = {}): Promise<Result> => {
     const { requestId } = how;

@@ -1,7 +1,10 @@
 /** The codecs that nodes, clients and observers of a reducer share. */
 import { isolated } from '../codec/isolation.js';
+import { faultOfCommand, tooLarge } from '../codec/plain-command.js';
+import { changeOfCommand, nothingLost } from '../codec/round-trip.js';
 import type { Codec } from '../codec/values.js';
-import { valueCodec } from '../codec/values.js';
+import { byteCodec, limitsOfValueCodec, textCodec, valueCodec } from '../codec/values.js';
+import { errorMessage, NotApplied } from '../errors.js';
 
 /** Bytes for what is replicated. The default of each is `valueCodec()`, for plain values. */
 export interface ReplicaCodecs<Command, Result> {
@@ -19,4 +22,34 @@ export function codecsOf<Command, Result>(
 ): ReplicaCodecs<Command, Result> {
   const all = { commands: valueCodec<Command>(), results: valueCodec<Result>(), ...codecs };
   return { ...all, commands: isolated(all.commands), results: isolated(all.results) };
+}
+
+/** Takes `commands` of `codecsOf`. Throws NotApplied if the command would arrive changed. */
+export function encodeCommand<Command>(codec: Codec<Command>, command: Command): Uint8Array {
+  let fault: string;
+  try {
+    const outcome = bytesOrFault(codec, command);
+    if (typeof outcome !== 'string') return outcome;
+    fault = outcome;
+  } catch (cause) {
+    throw new NotApplied(`the command can't be encoded: ${errorMessage(cause)}`, { cause });
+  }
+  throw new NotApplied(fault);
+}
+
+function bytesOrFault<Command>(codec: Codec<Command>, command: Command): Uint8Array | string {
+  const limits = limitsOfValueCodec(codec);
+  if (limits !== undefined) {
+    const fault = faultOfCommand(command, limits.depth, limits.bytes);
+    if (fault === tooLarge) throw new TypeError(`the value is larger than ${limits.bytes} bytes`);
+    return fault ?? codec.encode(command);
+  }
+  const encoded = codec.encode(command);
+  if (!ArrayBuffer.isView(encoded)) throw new TypeError('encode must return a Uint8Array');
+  // The request may wait, and a codec may return bytes that the caller changes meanwhile.
+  const bytes = new Uint8Array(encoded);
+  if ((codec as object) === byteCodec || (codec as object) === textCodec) return bytes;
+  const change = changeOfCommand(command, codec.decode(bytes), nothingLost);
+  if (change === null) return bytes;
+  return `${change}. Send a value that comes back as it is, or change codecs.commands`;
 }

@@ -2,10 +2,10 @@
 import { BehaviorSubject, filter, map, merge } from 'rxjs';
 import { converting, promiseOf } from '../clock/virtual-time.js';
 import { NotApplied } from '../errors.js';
-import { encoded } from '../replica/cluster-client.js';
 import { atTheCall } from '../state-machine/at-the-call.js';
 import { oncePerOutcome } from '../state-machine/once-per-outcome.js';
 import type { StartedNode } from '../replica/replica-node.js';
+import { encodeCommand } from './codecs.js';
 import type { ReducerMachine } from './machine.js';
 import { validateRequestId } from '../replica/requests/command-log.js';
 import { purposeIn } from '../replica/requests/purpose.js';
@@ -50,7 +50,7 @@ export function replicaOn<State, Command, Result>(
   const encode =
     (command: Command): (() => Uint8Array) =>
     () =>
-      encoded(codecs.commands, command, 'command');
+      encodeCommand(codecs.commands, command);
   const kept = atTheCall((text) => machine.warn(text));
   const send = (bytesOf: () => Uint8Array, how: DispatchOptions = {}): Promise<Result> =>
     promiseOf((receiver) => {

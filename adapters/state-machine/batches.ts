@@ -1,8 +1,28 @@
-/** Guards the place where the commands and bytes of a user's program enter the log. */
-import { copyIfBytes, copyToDecode, isTrusted } from '../codec/isolation.js';
-import { isRecord } from '../codec/realms.js';
-import { sizeOfValue, validateValue } from '../codec/values.js';
-import { copyCommand, maxCommandDepth } from './copy-command.js';
+/**
+ * Guards the place where the commands of a user's program enter the log, so that the reducer of
+ * each node gets the same command.
+ */
+import {
+  copyIfBytes,
+  copyToDecode,
+  decodeApart,
+  encodeApart,
+  isTrusted,
+  isTrustedCodec,
+} from '../codec/isolation.js';
+import { faultOfCommand, tooLarge } from '../codec/plain-command.js';
+import type { NewBatch } from '../codec/round-trip.js';
+import {
+  changeOfBatch,
+  changeOfCommands,
+  noteNewBatch,
+  nothingLost,
+  sameKinds,
+} from '../codec/round-trip.js';
+import type { Codec } from '../codec/values.js';
+import { sizeOfValue } from '../codec/values.js';
+import { errorMessage, NotApplied } from '../errors.js';
+import { asDecoded, copyCommand, copyPacked, maxCommandDepth } from './copy-command.js';
 import type {
   MeasuredBatch,
   PreparedCommand,
@@ -10,53 +30,112 @@ import type {
   StateMachineSettings,
 } from './options.js';
 
-const bufferWarning =
-  'rxraft: a command has a Buffer. Most codecs give it to the other nodes as a Uint8Array, whose ' +
-  'toString and slice differ, so the nodes may reach different states. Dispatch ' +
-  'new Uint8Array(buffer) or a text instead. If your codec restores Buffers, there is nothing ' +
-  'to do';
-
-const packedWarning =
-  'rxraft: pack returns a Buffer, but with most codecs the other nodes unpack a Uint8Array. The ' +
-  'bytes in a command may then be a Buffer on the leader only, so the nodes may reach different ' +
-  'states. Let pack return new Uint8Array(buffer)';
-
 /**
- * Adds the defaults for commands of plain data, and their copies. `pack` and `unpack` are often
- * those of a codec, which may reuse its buffer or decode in place. So the log has a copy of their
- * bytes. Warns once of a Buffer that only the leader may get as one.
+ * Adds the defaults for commands of plain data, and their copies. `prepare` and `pack` throw a
+ * NotApplied for a command that would arrive changed. Each call of `unpack` gives new copies.
  */
 export function withGuardedBatches<State, Command, Result, Batch, Data>(
   options: StateMachineOptions<State, Command, Result, Batch, Data>,
   settings: StateMachineSettings<State, Command, Result, Batch, Data>,
 ): StateMachineSettings<State, Command, Result, Batch, Data> {
-  const { pack, unpack, limits } = settings;
+  const { limits, copyCommands } = settings;
   const sizeOf = options.sizeOf ?? ((command) => sizeOfValue(command, limits.maxCommandBytes));
   const copying = { sizeOf, isDefault: !options.sizeOf, maxBytes: limits.maxCommandBytes };
-  let hasWarned = false;
+  const unpackMeasured = (batch: Batch): MeasuredBatch<Command> =>
+    copyBatch(settings.unpack(batch), copying);
+  const unpack = options.unpack
+    ? unpackingApart(options.unpack)
+    : (batch: Batch) => unpackMeasured(batch).commands;
+  const packer = new Packer(options.pack, unpack, {
+    isOfRxraft: isTrusted(options.pack) && isTrusted(options.unpack),
+    hasTrailer: settings.trailerBytes > 0,
+  });
   return {
     ...settings,
     sizeOf,
-    pack: (commands, arePlain = false) => {
-      if (!arePlain && !options.pack) requirePlain(commands);
-      const batch = pack(commands);
-      const kept = isTrusted(options.pack) ? batch : copyIfBytes(batch);
-      const warning = hasWarned || arePlain ? null : warningOf(commands, batch);
-      if (warning !== null) {
-        hasWarned = true;
-        console.warn(warning);
-      }
-      return kept;
-    },
-    unpack: isTrusted(options.unpack) ? unpack : (batch) => unpack(copyToDecode(batch)),
-    ...(settings.copyCommands && {
-      copy: (command) => (typeof command === 'object' ? copyCommand(command).copy : command),
+    pack: (commands, arePlain = false) => packer.pack(commands, arePlain),
+    unpack,
+    onStore: ({ commands }) => packer.onStore(commands as Codec<Batch> | undefined),
+    ...(copyCommands && {
+      copy: copyOf,
       prepare: (command) => prepare(command, copying),
     }),
-    // A reducer may keep a command in its state, and change it later. The log must not see that.
-    ...(options.copyCommands !== false &&
-      !options.unpack && { unpackMeasured: (batch) => copyBatch(unpack(batch), copying) }),
+    ...(!options.pack && { prepare: (command) => preparePlain(command, copying), unpackMeasured }),
   };
+}
+
+/** `unpack` may decode in place, and a reducer may change its command. The log must see neither. */
+function unpackingApart<Batch, Commands>(
+  unpack: (batch: Batch) => Commands,
+): (batch: Batch) => Commands {
+  if (isTrusted(unpack)) return unpack;
+  const isBytes = (batch: Batch): boolean =>
+    ArrayBuffer.isView(batch) || batch instanceof ArrayBuffer;
+  return (batch) => unpack(isBytes(batch) ? copyToDecode(batch) : copyOf(batch));
+}
+
+function copyOf<T>(value: T): T {
+  return typeof value === 'object' ? copyCommand(value).copy : value;
+}
+
+/** Makes the batch that the log keeps. It is what the other nodes will decode. */
+class Packer<Command, Batch> {
+  /** The codec of the store, unless it is one of rxraft. */
+  private stored: Codec<Batch> | undefined;
+  private note: NewBatch;
+
+  constructor(
+    private readonly ownPack: ((commands: readonly Command[]) => Batch) | undefined,
+    private readonly unpack: (batch: Batch) => readonly Command[],
+    private readonly traits: { readonly isOfRxraft: boolean; readonly hasTrailer: boolean },
+  ) {
+    this.note = { unpack, isPlain: true, checkedBy: [] };
+  }
+
+  onStore(codec: Codec<Batch> | undefined): void {
+    if (codec === undefined || isTrustedCodec(codec)) return;
+    this.stored = codec;
+    this.note = { unpack: this.unpack, isPlain: !this.ownPack, checkedBy: [codec] };
+  }
+
+  /** Throws what the user's `pack` throws, or a NotApplied. */
+  pack(commands: readonly Command[], arePlain: boolean): Batch {
+    const { ownPack, stored, traits } = this;
+    let batch = ownPack ? ownPack(commands) : (commands as Batch);
+    // `pack` may reuse its buffer.
+    if (ownPack && !isTrusted(ownPack)) batch = stored ? copyIfBytes(batch) : copyPacked(batch);
+    if (stored || (ownPack && !(arePlain && traits.isOfRxraft))) {
+      batch = this.checked(commands, batch);
+    }
+    noteNewBatch(batch, this.note);
+    return batch;
+  }
+
+  private checked(commands: readonly Command[], packed: Batch): Batch {
+    const { ownPack, stored, unpack } = this;
+    const names = [ownPack && 'pack and unpack', stored && "the store's codec of commands"];
+    const codecs = names.filter(Boolean).join(', or ');
+    const spare = this.traits.hasTrailer && commands.length > 0 ? 1 : 0;
+    const rules = ownPack ? nothingLost : sameKinds;
+    let change: string | null;
+    try {
+      // A codec with a schema puts the keys into its own order. The leader takes that order too.
+      const batch = stored ? roundTrip(stored, packed) : packed;
+      change = changeOfCommands(commands, [...unpack(batch)], rules, spare);
+      if (change === null && stored && changeOfBatch(packed, batch, unpack) !== null) {
+        change = changeOfBatch(batch, roundTrip(stored, batch), unpack);
+      }
+      if (change === null) return batch;
+    } catch (cause) {
+      const text = `the command does not come back from ${codecs}: ${errorMessage(cause)}`;
+      throw new NotApplied(text, { cause });
+    }
+    throw new NotApplied(`${change}. Send a value that comes back as it is, or change ${codecs}`);
+  }
+}
+
+function roundTrip<T>(codec: Codec<T>, value: T): T {
+  return decodeApart(codec, encodeApart(codec, value));
 }
 
 interface Copying<Command> {
@@ -70,15 +149,31 @@ function prepare<Command>(
   command: Command,
   { sizeOf, isDefault, maxBytes }: Copying<Command>,
 ): PreparedCommand<Command> {
-  if (typeof command !== 'object') return { command, bytes: sizeOf(command) };
   // A user's `sizeOf` runs before the copy, because it may note its result on the command.
-  const first = isDefault ? copyCommand(command, maxBytes) : null;
+  const first = isDefault && typeof command === 'object' ? copyCommand(command, maxBytes) : null;
   const bytes = first?.bytes ?? sizeOf(command);
   if (bytes > maxBytes) return { command, bytes };
   // Only `sizeOf` refuses a command, so one that the first pass has given up still needs its copy.
   const isCopied = first !== null && first.copy !== command;
   const { copy, isComplete, isPlain } = isCopied ? first : copyCommand(command);
   return { command: copy, bytes, endsBatch: !isComplete, isPlain };
+}
+
+/** For the default `pack`: the command as `valueCodec` decodes it. Throws a NotApplied. */
+function preparePlain<Command>(
+  given: Command,
+  copying: Copying<Command>,
+): PreparedCommand<Command> {
+  const prepared = prepare(given, copying);
+  if (prepared.isPlain === true) return prepared;
+  const { command, bytes } = prepared;
+  const { maxBytes } = copying;
+  // `sizeOf` counts no header for a text that is the whole command.
+  const fault = faultOfCommand(command, maxCommandDepth, maxBytes + 1);
+  if (fault !== null && fault !== tooLarge) throw new NotApplied(fault);
+  if (bytes > maxBytes) return prepared;
+  if (fault === tooLarge) return { command, bytes: sizeOfValue(command, maxBytes) };
+  return { command: asDecoded(command), bytes, isPlain: true };
 }
 
 function copyBatch<Command>(
@@ -96,48 +191,4 @@ function copyBatch<Command>(
     total += bytes;
   });
   return { commands, bytes: isMeasured ? total : undefined };
-}
-
-function requirePlain(commands: readonly unknown[]): void {
-  const fault = validateValue(commands, 1 + maxCommandDepth);
-  if (fault === null) return;
-  throw new TypeError(
-    `the command is not a plain value: ${fault}. Use the options pack and unpack`,
-  );
-}
-
-function warningOf(commands: readonly unknown[], batch: unknown): string | null {
-  // Each node unpacks a text or a Uint8Array alike.
-  if (typeof batch === 'string') return null;
-  if (!ArrayBuffer.isView(batch)) {
-    return commands.some((command) => hasBytes(command, isBuffer)) ? bufferWarning : null;
-  }
-  // Decoders such as msgpackr return bytes of the class that they get.
-  const mayDiffer = isBuffer(batch) && commands.some((command) => hasBytes(command, () => true));
-  return mayDiffer ? packedWarning : null;
-}
-
-/** Ends the search in a command that is circular, or shares its parts. */
-const maxObjects = 2000;
-
-/** Searches arrays and plain objects. Never throws. */
-function hasBytes(command: unknown, matches: (bytes: ArrayBufferView) => boolean): boolean {
-  let left = maxObjects;
-  const search = (value: unknown): boolean => {
-    if (typeof value !== 'object' || value === null) return false;
-    if (ArrayBuffer.isView(value)) return matches(value);
-    left -= 1;
-    if (left < 0) return false;
-    if (Array.isArray(value)) return value.some(search);
-    return isRecord(value) && Object.values(value).some(search);
-  };
-  try {
-    return search(command);
-  } catch {
-    return false;
-  }
-}
-
-function isBuffer(bytes: ArrayBufferView): boolean {
-  return 'readUInt8' in bytes;
 }

@@ -1,9 +1,27 @@
 /** Copies a command, and measures and validates it in the same pass. */
+import { copyIfBytes } from '../codec/isolation.js';
 import { isRecord } from '../codec/realms.js';
-import { headerBytes, ownBytes, textBytes, validateValue } from '../codec/values.js';
+import {
+  headerBytes,
+  ownBytes,
+  sizeOfValue,
+  textBytes,
+  validateValue,
+  valueCodec,
+} from '../codec/values.js';
 
 /** With the list of a batch, 16 less than `valueCodec` allows: a state can contain commands. */
 export const maxCommandDepth = 47;
+
+/** Ends the measuring of a batch that is circular, or shares its parts many times. */
+const maxPackedBytes = 16 << 20;
+
+const values = /* @__PURE__ */ valueCodec<unknown>({ bytes: Infinity });
+
+/** What the other nodes get. Throws what `valueCodec` throws. */
+export function asDecoded<T>(value: T): T {
+  return values.decode(values.encode(value)) as T;
+}
 
 export interface CopiedCommand<T> {
   readonly copy: T;
@@ -11,7 +29,7 @@ export interface CopiedCommand<T> {
   readonly isComplete: boolean;
   /** What `sizeOfValue` returns for the command, or null if this pass can't tell. */
   readonly bytes: number | null;
-  /** True only if `validateValue` accepts the command, and it has no byte array. */
+  /** True only if `valueCodec` accepts the copy, and decodes it exactly as it is. */
   readonly isPlain: boolean;
 }
 
@@ -31,6 +49,26 @@ export function copyCommand<T>(command: T, maxBytes = Infinity): CopiedCommand<T
   } catch {
     // The command is too large or too deep, or a getter has thrown. `sizeOf` or `pack` reports it.
     return { copy: command, isComplete: false, bytes: null, isPlain: false };
+  }
+}
+
+/**
+ * Copies what a user's `pack` has returned. If `valueCodec` accepts it, the copy is what that codec
+ * decodes: a Buffer is a Uint8Array, as it is on the other nodes.
+ */
+export function copyPacked<T>(batch: T): T {
+  if (ArrayBuffer.isView(batch) && 'readUInt8' in batch) {
+    return new Uint8Array(batch as unknown as Uint8Array) as T;
+  }
+  if (ArrayBuffer.isView(batch) || batch instanceof ArrayBuffer) return copyIfBytes(batch);
+  if (typeof batch === 'string') return batch;
+  const { copy, isPlain } = copyCommand(batch);
+  if (isPlain || sizeOfValue(copy, maxPackedBytes) > maxPackedBytes) return copy;
+  try {
+    return asDecoded(copy);
+  } catch {
+    // Only a codec of the user can send this batch, and `encodeBatch` checks that one.
+    return copy;
   }
 }
 
@@ -57,7 +95,7 @@ class CopyPass {
     if (Array.isArray(value)) return this.knownCopy(value) ?? this.copyList(value, depth);
     if (isRecord(value)) return this.knownCopy(value) ?? this.copyRecord(value, depth);
     if (value instanceof Uint8Array) {
-      this.isPlain = false;
+      this.isPlain &&= value.constructor === Uint8Array;
       this.add(ownBytes(value));
       // A Buffer stays a Buffer, but its own `slice` does not copy.
       return Uint8Array.prototype.slice.call(value);
@@ -73,10 +111,12 @@ class CopyPass {
   private copyList(list: readonly unknown[], depth: number): unknown[] {
     const copy = list.slice();
     this.enter(list, copy, depth);
+    this.isPlain &&= copy.constructor === Array;
     for (let at = 0; at < copy.length; at += 1) {
       const item = copy[at];
       if (typeof item === 'object' && item !== null) copy[at] = this.copy(item, depth - 1);
       else this.addLeaf(item);
+      if (item === undefined) this.isPlain &&= at in copy;
     }
     return copy;
   }
@@ -84,6 +124,7 @@ class CopyPass {
   private copyRecord(record: object, depth: number): object {
     const copy: Record<string, unknown> = { ...record };
     this.enter(record, copy, depth);
+    this.isPlain &&= Object.getOwnPropertySymbols(copy).length === 0;
     for (const key in copy) {
       if (!Object.prototype.hasOwnProperty.call(copy, key)) continue;
       if (key === '__proto__') this.isPlain = false;
@@ -98,7 +139,8 @@ class CopyPass {
   private addLeaf(value: unknown): void {
     if (typeof value === 'string') return this.addText(value);
     this.add(ownBytes(value));
-    this.isPlain &&= typeof value === 'number' || validateValue(value, 0) === null;
+    this.isPlain &&=
+      typeof value === 'number' ? !Object.is(value, -0) : validateValue(value, 0) === null;
   }
 
   private addText(text: string): void {

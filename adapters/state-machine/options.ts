@@ -93,13 +93,15 @@ export interface StateMachineOptions<
   readonly reducer: Reducer<State, Command, Result>;
   readonly initialState: State;
   /**
-   * Convert the commands of a turn into the data of one log entry, and back. Give both or none. If
-   * `pack` throws, only the commands that can't be packed reject, with `NotApplied`. If `unpack`
-   * throws, the node ends, because other nodes may have applied the entry. Default: the list of
-   * commands itself. Then commands must be plain values that `valueCodec` supports, at most 48
-   * levels deep including the list. A Buffer in them gets a warning, because most codecs give the
-   * other nodes a Uint8Array instead. `valueCodec` gives them 0 for -0, so the reducer must treat
-   * both alike.
+   * Convert the commands of a turn into the data of one log entry, and back. Give both or none.
+   * The leader unpacks each batch before it logs it. A command that makes either function throw, or
+   * that comes back changed, rejects with `NotApplied`. If `unpack` throws for a logged entry, the
+   * node ends, because other nodes may have applied it. A Buffer that `pack` returns reaches
+   * `unpack` as a Uint8Array, unless the store's codec restores it.
+   *
+   * Default: the list of commands itself. Then commands must be plain values that `valueCodec`
+   * supports, without a Buffer, at most 48 levels deep including the list. Each node gets what that
+   * codec decodes: 0 for -0, and two objects for one that occurs twice.
    */
   readonly pack?: (commands: readonly Command[]) => Batch;
   readonly unpack?: (batch: Batch) => readonly Command[];
@@ -111,8 +113,8 @@ export interface StateMachineOptions<
   /**
    * `dispatch` copies the plain data of a command, so that the caller may change it afterwards. A
    * command with other objects, such as class instances, ends its batch and is packed at once:
-   * `pack` must not keep those objects. Without `unpack`, the reducer gets a copy, too. Set false
-   * if commands never change. Default true.
+   * `pack` must not keep those objects. Set false if commands never change after the call. Without
+   * your own `pack`, `dispatch` copies them in any case. Default true.
    */
   readonly copyCommands?: boolean;
   /**
@@ -194,7 +196,7 @@ export interface PreparedCommand<Command> {
   readonly bytes: number;
   /** It has objects that the caller may still change, so it is packed at once. */
   readonly endsBatch?: boolean;
-  /** It is valid for the default `pack`, and has no byte array. */
+  /** `valueCodec` accepts it, and decodes it exactly as it is. */
   readonly isPlain?: boolean;
 }
 

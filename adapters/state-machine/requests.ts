@@ -195,6 +195,7 @@ export class Requests<State, Command, Result, Batch, Data> {
         ? new CommandTooLarge(prepared.bytes, limits.maxCommandBytes)
         : prepared;
     } catch (cause) {
+      if (cause instanceof NotApplied) return cause;
       return new NotApplied("sizeOf can't measure the command", { cause });
     }
   }
@@ -227,6 +228,7 @@ export class Requests<State, Command, Result, Batch, Data> {
     try {
       batch = pack(commands, arePlain);
     } catch (cause) {
+      if (cause instanceof NotApplied) return cause;
       return new NotApplied("the command can't be packed", { cause });
     }
     const bytes = byteLength(batch);

@@ -65,7 +65,7 @@ function reordering(): Any {
   const reordered = (value: unknown): unknown => {
     if (Array.isArray(value)) return value.map(reordered);
     if (Object(value) !== value || Object.getPrototypeOf(value) !== Object.prototype) return value;
-    const entries = Object.entries(value as object).reverse();
+    const entries = Object.entries(value as object).sort(([a], [b]) => (a < b ? 1 : -1));
     return Object.fromEntries(entries.map(([name, item]) => [name, reordered(item)]));
   };
   return { encode: serialize, decode: (bytes) => reordered(deserialize(bytes)) as never };

@@ -36,7 +36,7 @@ function proposed<C>(
 }
 
 it('a state machine copies plain data, also behind a proxy', () => {
-  const filled = () => ({ tags: ['a'], file: Buffer.of(1), due: new Date(1) });
+  const filled = () => ({ tags: ['a'], file: Uint8Array.of(1), due: new Date(1) });
   const form = filled();
   const clear = () => [form.tags.pop(), form.file.fill(0), form.due.setTime(0)];
   expect(proposed(new Proxy(form, {}), clear)).toStrictEqual([[filled()]]);
@@ -44,7 +44,7 @@ it('a state machine copies plain data, also behind a proxy', () => {
 
 it('a state machine packs a class instance at the call', () => {
   const query = new URLSearchParams('a=1');
-  const codec = { pack: String, unpack: () => [] };
+  const codec = { pack: String, unpack: (text: unknown) => [new URLSearchParams(String(text))] };
   expect(proposed(query, () => query.delete('a'), codec)).toEqual(['a=1']);
 });
 

@@ -109,6 +109,11 @@ function playing(options: Partial<Options> = {}): {
   return { list, action$, say, inputs, errors, unsubscribe: () => subscription.unsubscribe() };
 }
 
+/** An `unpack` that passes the check of the first batch, and then runs `later`. */
+function unpackingOnce(later: () => List): (batch: List) => List {
+  return vi.fn<(batch: List) => List>(later).mockImplementationOnce((batch) => batch);
+}
+
 /** How a promise ends. */
 async function endOf(promise: Promise<unknown>): Promise<unknown> {
   return promise.catch((error: unknown) => error);
@@ -281,13 +286,14 @@ describe('the requests of a turn', () => {
 
   it('only the commands whose packed batch is too long are refused', async () => {
     const scheduler = new VirtualTimeScheduler();
-    const pack = (commands: List): Uint8Array => new Uint8Array(10 * Math.max(...commands));
+    const pack = (commands: List): Uint8Array =>
+      Uint8Array.from({ length: 10 * Math.max(...commands) }, (_, at) => commands[at] ?? 0);
     const { adapter, dispatch } = stateMachine({
       reducer: append,
       initialState: [],
       scheduler,
       pack,
-      unpack: () => [],
+      unpack: (batch) => [...batch].filter((command) => command > 0),
       limits: { maxCommandBytes: 50, maxBatchBytes: 40 },
       sizeOf: () => 1,
     });
@@ -663,7 +669,7 @@ describe('the log', () => {
   it('unpack that returns no list ends the node and all pending requests', async () => {
     const { list, say, errors } = playing({
       pack: (commands) => commands,
-      unpack: () => undefined as unknown as List,
+      unpack: unpackingOnce(() => undefined as unknown as List),
     });
     const end = endOf(list.dispatch(1));
     say(leads(1), accepted(1, at(2, 1)), apply(origin, marker(1), entry(1)));
@@ -672,9 +678,9 @@ describe('the log', () => {
   });
 
   it('unpack that throws ends the node, because others may have applied the entry', async () => {
-    const unpack = (): never => {
+    const unpack = unpackingOnce(() => {
       throw new RangeError('a later version');
-    };
+    });
     const { list, say, errors } = playing({ pack: (commands) => commands, unpack });
     const end = endOf(list.dispatch(1));
     say(leads(1), accepted(1, at(2, 1)), apply(origin, marker(1), entry(1)));
@@ -683,7 +689,8 @@ describe('the log', () => {
   });
 
   it('unpack that returns too few commands rejects the missing ones', async () => {
-    const { list, say } = playing({ pack: (commands) => commands, unpack: () => [] });
+    const unpack = unpackingOnce(() => []);
+    const { list, say } = playing({ pack: (commands) => commands, unpack });
     const end = endOf(list.dispatch(1));
     say(leads(1), accepted(1, at(2, 1)), apply(origin, marker(1), entry(1)));
     expect(await end).toBeInstanceOf(CommandFailed);
@@ -692,7 +699,7 @@ describe('the log', () => {
   it('requests settle even if unpacked commands can not be measured', async () => {
     const scheduler = new VirtualTimeScheduler();
     const sizeOf = vi.fn(() => 1);
-    const [pack, unpack] = [(commands: List): List => commands, (): List => [1]];
+    const [pack, unpack] = [(commands: List): List => commands, unpackingOnce(() => [1])];
     const { list, say, errors } = playing({ scheduler, pack, unpack, sizeOf });
     const ends = [1, 2].map((each) => endOf(list.dispatch(each)));
     scheduler.flush();

@@ -4,9 +4,9 @@
  */
 import type { LogEntries } from '../../../lib/entries.js';
 import type { LogIndex } from '../../../lib/position.js';
-import { encodeApart } from '../../codec/isolation.js';
 import type { RecentBytes } from '../../codec/recent-bytes.js';
 import { recentBytes } from '../../codec/recent-bytes.js';
+import { encodeBatch } from '../../codec/round-trip.js';
 import type { Codec } from '../../codec/values.js';
 import { byteCodec } from '../../codec/values.js';
 import { hasParts, partsOf } from './command-parts.js';
@@ -55,7 +55,7 @@ export class KeptCommands<C> implements RecentBytes {
     const command = commands?.[at];
     if (command === undefined) return undefined;
     const kept = this.remove(keyOf(command, prevPosition.index + at));
-    return kept && hasParts(command, kept.parts) ? kept.bytes : encodeApart(this.codec, command);
+    return kept && hasParts(command, kept.parts) ? kept.bytes : encodeBatch(this.codec, command);
   }
 
   clear(): void {
