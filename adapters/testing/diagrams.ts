@@ -4,7 +4,10 @@ import { asyncScheduler, materialize } from 'rxjs';
 import type { RunHelpers } from 'rxjs/testing';
 import { TestScheduler } from 'rxjs/testing';
 import { diagramWarnings } from '../clock/diagram-promises.js';
+import { tagOf } from '../codec/difference.js';
+import { isPromise } from '../codec/realms.js';
 import { same, show } from './check.js';
+import { asEmitted, Expectations } from './expectations.js';
 
 /** What a stream emits in a frame, as the TestScheduler of RxJS records it. */
 interface Frame {
@@ -13,8 +16,9 @@ interface Frame {
 }
 
 /**
- * Returns a function that runs the test in virtual time. The test must be synchronous. If a stream
- * is not as expected, the error shows both diagrams:
+ * Returns a function that runs the test in virtual time. It fails if the test is async or returns a
+ * promise, and if an `expectObservable` or `expectSubscriptions` gets no `toBe`, or two. If a
+ * stream is not as expected, the error shows both diagrams:
  *
  *     the stream differs from its diagram
  *     expected  --a|
@@ -35,8 +39,10 @@ interface Frame {
  * - rxraft recognises a diagram by the difference between `Date.now()` and the time of RxJS. If
  *   your test fakes `Date` with a time near 0, pass `scheduler: asyncScheduler`.
  *
- * `diagram` takes two errors as equal if they have the same name and message, and the same `code`
- * and `data` where both have one. It compares Maps and Sets in their order.
+ * `diagram` compares values by their content, and plain data as it was when it was emitted. It
+ * compares Maps and Sets in their order, and instances by their class, fields and getters. An error
+ * needs the name, the message and each field of the expected one, such as `outcome` or `code`.
+ * Functions, promises and instances that show nothing of their content must be identical.
  *
  * @example
  * ```ts
@@ -49,9 +55,38 @@ interface Frame {
  * }));
  * ```
  */
-export function diagram(test: (helpers: RunHelpers) => void): () => void {
-  return () => new TestScheduler(compareDiagrams).run(test);
+export function diagram<Returned>(
+  test: (
+    helpers: RunHelpers,
+  ) => Returned & (Returned extends PromiseLike<unknown> ? never : unknown),
+): () => void {
+  const run = (): void => {
+    if (/Async|Generator/.test(tagOf(test))) throw new TypeError(notSynchronous);
+    const expectations = new Expectations();
+    try {
+      new TestScheduler(compareDiagrams).run((helpers) => {
+        const returned: unknown = test(expectations.watch(helpers));
+        if (!isPromise(returned)) return;
+        returned.then(undefined, () => undefined);
+        throw new TypeError(notSynchronous);
+      });
+    } finally {
+      expectations.end();
+    }
+    expectations.requireAsserted();
+  };
+  // A test runner awaits what a test returns, so `it(title, () => diagram(…))` fails.
+  const then = (): never => {
+    throw new TypeError(
+      'the diagram has not run: write it(title, diagram(…)), or call diagram(…)()',
+    );
+  };
+  return Object.defineProperty(run, 'then', { value: then });
 }
+
+const notSynchronous =
+  'the test of a diagram must be synchronous and return no promise, because the diagram ends at ' +
+  'the first await. Use dispatch$ or "void node.dispatch(…)", or use record with fake timers';
 
 /**
  * Throws an Error with both diagrams if the streams differ. For a TestScheduler of your own, and
@@ -92,9 +127,11 @@ export function record(
 ): Recording {
   const begin = scheduler.now();
   const frames: Frame[] = [];
-  const recording = stream$.pipe(materialize()).subscribe((notification) => {
-    frames.push({ frame: scheduler.now() - begin, notification });
-  });
+  const recording = asEmitted(stream$)
+    .pipe(materialize())
+    .subscribe((notification) => {
+      frames.push({ frame: scheduler.now() - begin, notification });
+    });
   return {
     unsubscribe: () => recording.unsubscribe(),
     toBe: (marbles, values, error) => {
@@ -141,7 +178,10 @@ class Legend {
     if (kind === 'C') return '|';
     if (kind === 'N' && isLetter(value)) return value;
     const known = this.marbles.find(
-      (each) => (each.letter === '#') === (kind === 'E') && same(each.value, value),
+      (each) =>
+        (each.letter === '#') === (kind === 'E') &&
+        same(each.value, value) &&
+        same(value, each.value),
     );
     if (known !== undefined) return known.letter;
     const letter = kind === 'E' ? '#' : (this.free.shift() ?? '?');
