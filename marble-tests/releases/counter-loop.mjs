@@ -20,6 +20,7 @@ const common = { cluster: 'counter', commands: valueCodec(), snapshots: valueCod
 const machine = stateMachine({
   initialState: new Map(),
   reducer(counts, { writer, next }) {
+    if (next < 0) throw new RangeError('a negative count');
     const count = counts.get(writer) ?? 0;
     if (next !== count + 1) return { state: counts, result: count };
     return { state: new Map(counts).set(writer, next), result: next };
@@ -33,6 +34,10 @@ const lowest = (counts) => (counts.size === 0 ? 0 : Math.min(...counts.values())
 const routes = {
   ready: () => (status?.leaderId ? 1 : Promise.reject(new Error('no leader'))),
   raise: (writer, next) => machine.dispatch({ writer, next: Number(next) }),
+  fail: () =>
+    routes
+      .raise('0', -1)
+      .catch((error) => (error.name === 'CommandFailed' ? -1 : Promise.reject(error))),
   read: async () => lowest(await machine.read()),
   status: () => JSON.stringify({ leader: status.leaderId }),
   local: () => lowest(machine.state),

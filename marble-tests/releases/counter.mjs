@@ -10,7 +10,10 @@ const node = replica({
   cluster: flag('cluster'),
   folder: flag('data'),
   snapshotEvery: { entries: 20 },
-  reducer: (sum, by) => ({ state: sum + by, result: sum + by }),
+  reducer(sum, by) {
+    if (by < 0) throw new RangeError('a negative step');
+    return { state: sum + by, result: sum + by };
+  },
   initialState: 0,
 });
 // Without an error handler, a failure of the node ends the process.

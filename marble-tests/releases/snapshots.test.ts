@@ -12,6 +12,7 @@ import type { Room } from '../../adapters/room/room.js';
 import type { Action } from '../../lib/index.js';
 import { freeAddresses } from '../free-addresses.js';
 import { fakeLocks } from '../storage/fake-locks.js';
+import { partsOf } from './parts.js';
 import { expectedAfter, type Sample, samples, stateAfter, withOrder, words } from './states.js';
 import { baseline, bothWays, current, releasesWithStateCodec, type Version } from './versions.js';
 
@@ -19,26 +20,6 @@ const scratch = mkdtempSync(join(tmpdir(), 'rxraft-'));
 const newPlace = (): string => mkdtempSync(join(scratch, 'node-'));
 beforeAll(() => void vi.stubGlobal('navigator', { locks: fakeLocks() }));
 afterAll(() => rmSync(scratch, { recursive: true }));
-
-async function partsOf(version: Version) {
-  return {
-    ...(await version.import<typeof import('rxraft')>('rxraft')),
-    ...(await version.import<typeof import('rxraft/clock')>('rxraft/clock')),
-    ...(await version.import<typeof import('rxraft/codec')>('rxraft/codec')),
-    ...(await version.import<typeof import('rxraft/network/channel')>('rxraft/network/channel')),
-    ...(await version.import<typeof import('rxraft/network/websocket')>(
-      'rxraft/network/websocket',
-    )),
-    ...(await version.import<typeof import('rxraft/replica/custom')>('rxraft/replica/custom')),
-    ...(await version.import<typeof import('rxraft/room')>('rxraft/room')),
-    ...(await version.import<typeof import('rxraft/state-machine')>('rxraft/state-machine')),
-    ...(await version.import<typeof import('rxraft/storage')>('rxraft/storage')),
-    ...(await version.import<typeof import('rxraft/storage/disk')>('rxraft/storage/disk')),
-    ...(await version.import<typeof import('rxraft/storage/indexed-db')>(
-      'rxraft/storage/indexed-db',
-    )),
-  };
-}
 
 type Store =
   | 'diskStore'

@@ -1,4 +1,4 @@
-/** Upgrades a cluster of the baseline node by node, and back, while its clients write. */
+/** Upgrades a cluster of the baseline node by node, and back, while commands succeed and fail. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
@@ -48,7 +48,9 @@ export async function expectUpgrade({ workload, flags, losesDisk }: Upgrade): Pr
   const count = await countDuring(counter, async (moreWrites) => {
     const writeUnder = async (at: number, steps = 5): Promise<void> => {
       await makeLeader(workload, cluster, at);
+      await counter.fail?.();
       await moreWrites(steps);
+      await counter.fail?.();
     };
     for (const version of [current, baseline]) {
       for (const at of [0, 1, 2]) {

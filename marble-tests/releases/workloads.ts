@@ -12,6 +12,8 @@ type ClientModule = typeof import('rxraft/client');
 interface Counter {
   /** Raises the counter to `next`, and returns its value. It is safe to repeat. */
   readonly increment: (next: number) => Promise<number>;
+  /** Sends a command at which the reducer throws, and expects that outcome. */
+  readonly fail?: () => Promise<void>;
   /** The value that the connected node has. */
   readonly read: () => Promise<number>;
   /** The values that a follower of the counter sees. */
@@ -62,7 +64,10 @@ function keyCounter(module: StoreModule, addresses: readonly string[]): Counter 
 function reducerCounter({ client, observe }: ClientModule, addresses: readonly string[]): Counter {
   const counter = client<number, number>(addresses, options);
   onTestFinished(() => counter.close());
-  const reducer = (sum: number, by: number) => ({ state: sum + by, result: sum + by });
+  const reducer = (sum: number, by: number) => {
+    if (by < 0) throw new RangeError('a negative step');
+    return { state: sum + by, result: sum + by };
+  };
   const { state$ } = observe(addresses, { ...options, reducer });
   const value$ = state$.pipe(map((sum) => sum / writers.length));
   return {
@@ -70,6 +75,7 @@ function reducerCounter({ client, observe }: ClientModule, addresses: readonly s
       const sums = writers.map((at) => counter.dispatch(1, { requestId: `${at} to ${next}` }));
       return Math.max(...(await Promise.all(sums))) / writers.length;
     },
+    fail: () => expect(counter.dispatch(-1)).rejects.toMatchObject({ name: 'CommandFailed' }),
     read: () => firstValueFrom(value$),
     value$,
   };
@@ -119,6 +125,7 @@ export const operatorWorkload: Workload = {
       const counts = writers.map((at) => askAny(addresses, `/raise/${at}/${next}`));
       return Math.min(...(await Promise.all(counts)));
     },
+    fail: async () => expect(await askAny(addresses, '/fail')).toBe(-1),
     read: () => askAny(addresses, '/local'),
     value$: timer(0, 200).pipe(exhaustMap(() => askAny(addresses, '/read'))),
   }),
