@@ -15,10 +15,10 @@ export function applyPersist<C, S>(
   saved: Partial<Recovered<C, S>>,
   actions: StorageAction<C, S> | Iterable<StorageAction<C, S>>,
 ): Recovered<C, S> {
-  const { clusterId: savedId, triedAfter: _, ...kept } = saved;
+  const { clusterId: savedId, triedAfter: savedTerm, ...kept } = saved;
   let { currentTerm = 0, votedFor = null, snapshot = null } = saved;
   let clusterId = savedId;
-  let triedAfter = triedAfterOf(saved);
+  let triedAfter = savedTerm ?? triedAfterOf(kept);
   const log = new MutableLog<C>();
   if (snapshot) log.compactTo(snapshot.position);
   if (saved.entries) log.replaceAfter(saved.entries);

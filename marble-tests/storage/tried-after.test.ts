@@ -4,7 +4,14 @@ import { describe, expect, it } from 'vitest';
 import { valueCodec } from '../../adapters/codec/values.js';
 import { diskStore } from '../../adapters/storage/disk/disk-store.js';
 import { applyPersist, seedStore } from '../../adapters/storage/index.js';
-import { at, entriesAfter, logOf, snapshotAt } from '../../adapters/testing/alphabet.js';
+import {
+  at,
+  call,
+  entriesAfter,
+  logOf,
+  received,
+  snapshotAt,
+} from '../../adapters/testing/alphabet.js';
 import { Run } from '../../adapters/testing/storage-run.js';
 import type { StorageAction } from '../../lib/index.js';
 import { Node } from '../../lib/node.js';
@@ -90,6 +97,14 @@ it('a folder keeps it without its first segments, and without a close', async ()
   cpSync(folder, killed, { recursive: true, filter: (path) => !/lock[^/]*$/.test(path) });
   await run.close();
   expect(await triedAfterIn(opening(killed))).toBe(1);
+});
+
+it('a store that merges each hardState loses it under a leader without one', () => {
+  const saved = { ...vote, entries: logOf(1, 9), triedAfter: 1 };
+  const node = new Node({ id: 'a', ...saved });
+  node.handle(received(call('b', 9, { prev: at(9, 2), terms: [9] })));
+  for (const each of node.take()) if (each.type === 'persist') Object.assign(saved, each.hardState);
+  expect(new Node({ id: 'a', ...saved }).triedAfter).toBe(Infinity);
 });
 
 it('applyPersist takes over the value that another store has recovered', () => {

@@ -79,8 +79,8 @@ const triedIndex = Number.MAX_SAFE_INTEGER;
 
 /**
  * Not every release reads a head with a further field. So a second head follows, whose `last` has
- * `triedAfter` as its term: recovery uses only the `last` of the first head that it reads. A release
- * without the field writes a plain head when it opens the store, which removes the value.
+ * `triedAfter` as its term: recovery uses only the `last` of the first head that it reads. A
+ * release without the field writes a plain head when it opens the store, which removes the value.
  */
 function packTried({ triedAfter = 0, ...head }: Head): [Uint8Array, Uint8Array] {
   const packed = (last: LogPosition): Uint8Array =>
