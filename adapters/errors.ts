@@ -252,6 +252,16 @@ export class ReducerVersionError extends Error {
   }
 }
 
+/** Another try would be refused too, on any leader. */
+export class Unrepeatable extends NotApplied {
+  constructor(difference: string) {
+    super(
+      `the reducer ${difference} when it runs this command again, so the nodes would differ. ` +
+        'Put times, random values and new ids into the command',
+    );
+  }
+}
+
 /** Other nodes can apply the command that has thrown this, so this node must not skip it. */
 export function endsNode(error: unknown): boolean {
   return [ReducerVersionError, StateDiffers, ReplayDiffers].some((type) => error instanceof type);

@@ -91,9 +91,9 @@ export interface Replica<State, Command, Result> extends NodeHandle {
    *     applied$           ^m-(bc)-m---d-|      m: a marker with the state
    *
    * Each subscription begins with a marker, once the node has loaded and checked its stored log. A
-   * marker also stands for a leader's snapshot, for the activation of a new `version`, and for a
-   * command that this node's codecs can't decode. Until a version is active, the commands and
-   * results are those of `previous`. The stream ends as `state$` does.
+   * marker also stands for a leader's snapshot, and for the activation of a new `version`. Until a
+   * version is active, the commands and results are those of `previous`. The stream ends as `state$`
+   * does.
    *
    * @example
    * ```ts

@@ -292,6 +292,9 @@ function attemptFailure(error: unknown): Failure | 'retry' {
     }
     return { type: 'refused', reason: 'failed', text: errorMessage(error.cause) };
   }
+  if (error instanceof Unrepeatable) {
+    return { type: 'refused', reason: 'forbidden', text: error.message };
+  }
   if (error instanceof RequestError) return 'retry';
   return { type: 'unknown', text: errorMessage(error) };
 }

@@ -68,7 +68,6 @@ describe.each([
 ])('after a %s of %j', (end, ids) => {
   it.each<[string, Program]>([
     ['commands that now throw', selling(() => JSON.parse('') as unknown)],
-    ['a command that no longer throws', selling(undefined, undefined, null)],
     ['other results', selling(undefined, { isSold: true, tax: 2 })],
     ['the same results with another state', dearer],
     ['another initial state', { initialState: ['reserved'] }],
@@ -81,6 +80,12 @@ describe.each([
     await restart(original);
     for (const id of ids) expect(await read(id)).toEqual(sales);
   });
+});
+
+it('a command that has failed stays failed, also if the edited reducer accepts it', async () => {
+  await begin();
+  await restart({ reducer: (sold, seat) => original.reducer(sold, seat || 9) });
+  expect(await read()).toEqual(sales);
 });
 
 it('the next version with previous brings everything back', async () => {
@@ -181,22 +186,15 @@ it('one command that now throws counts in a large batch, too', async () => {
   expect(await ending()).toMatchObject({ part: 'results' });
 });
 
-it('a reducer that has called a random function starts with a warning', async () => {
-  await begin(selling(() => Math.random()));
-  await restart({});
-  expect(await read()).toHaveLength(3);
-  expect(warnings.at(-1)).toMatch(/does not repeat the state.*random/);
-});
-
 it('an edit of a reducer that has called a clock is refused', async () => {
   await begin(selling((seat) => (performance.now(), seat)));
   await restart({ reducer: (sold) => ({ state: sold, result: null }) });
   expect(await ending()).toMatchObject({ name: 'ReplayDiffers' });
 });
 
-it('allowReplayDifferences: false refuses an edited helper after a call of a clock', async () => {
+it('an edited helper is refused after a call of a clock', async () => {
   await begin(selling((seat) => (performance.now(), seat)));
-  await restart({ ...dearer, allowReplayDifferences: false });
+  await restart(dearer);
   expect(await ending()).toMatchObject({ name: 'ReplayDiffers' });
 });
 

@@ -201,7 +201,7 @@ describe('with fake timers', () => {
     expect(textsOf(cluster.node('c').leader$, String)).toEqual(['a']);
   });
 
-  it("a command that this node's codec can't decode is a marker, between the others", async () => {
+  it("a command that this node's codec can't decode ends the node", async () => {
     const plain = valueCodec<string>();
     const decode = (bytes: Uint8Array) => {
       if (plain.decode(bytes) === 'z') throw new Error('unknown command');
@@ -215,19 +215,22 @@ describe('with fake timers', () => {
       Promise.all(['a', 'z', 'b'].map((letter) => cluster.node('a').dispatch(letter))),
     );
     await settle();
-    expect(texts).toEqual(['[]', 'a', '[a]', 'b']);
+    expect(texts).toEqual(['[]', 'StateDiffers']);
   });
 
   it('without a subscriber, no command is decoded twice', async () => {
     const plain = valueCodec<string>();
     const decode = vi.fn((bytes: Uint8Array) => plain.decode(bytes));
     const codecs = { commands: { ...plain, decode } };
-    cluster = new ReplicaCluster({ ...word, ids: ['a'], codecs });
-    const following = cluster.node('a').applied$.subscribe();
+    cluster = new ReplicaCluster({ ...word, ...quiet });
+    await restart('c', { codecs });
+    const following = cluster.node('c').applied$.subscribe();
     await write('a');
+    await settle();
     following.unsubscribe();
     decode.mockClear();
     await write('bc');
+    await settle();
     expect(decode).toHaveBeenCalledTimes(2);
   });
 });

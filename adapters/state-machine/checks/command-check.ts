@@ -4,21 +4,12 @@
  * outcomes are compared, so a reducer may measure its own time.
  */
 import { differenceOf } from '../../codec/difference.js';
-import { errorMessage, NotApplied } from '../../errors.js';
+import { errorMessage, Unrepeatable } from '../../errors.js';
 import { Novelty } from './novelty.js';
 import { counting, hasSeenCalls, inOtherWorld } from './other-world.js';
 import { thaw } from './thaw.js';
 
 type Reduce<State, Command, Outcome> = (state: State, command: Command) => Outcome;
-
-export class Unrepeatable extends NotApplied {
-  constructor(difference: string) {
-    super(
-      `the reducer ${difference} when it runs this command again, so the nodes would differ. ` +
-        'Put times, random values and new ids into the command',
-    );
-  }
-}
 
 export class CommandCheck {
   private readonly all = new Novelty();
