@@ -32,7 +32,8 @@ interface Verdict {
 const reducer = (list: List, { add }: Order): { state: List; result: Verdict } => {
   if (add === 'poison') throw new Error('no poison');
   if (add === 'nameless') throw Object.create(null);
-  if (add === 'riddle') return { state: [...list, add], result: { place: Symbol.iterator as never } };
+  if (add === 'riddle')
+    return { state: [...list, add], result: { place: Symbol.iterator as never } };
   return { state: [...list, add], result: { place: list.length + 1 } };
 };
 

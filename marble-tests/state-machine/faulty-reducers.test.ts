@@ -6,15 +6,14 @@ import { randomUUID } from 'node:crypto';
 import { createNextState as produce, createSlice } from '@reduxjs/toolkit';
 import fc from 'fast-check';
 import { isKeyed, OrderedMap } from 'immutable';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { fromRedux } from '../../adapters/reducer/from-redux.js';
 import { seed, sized } from '../search.js';
 import type { Level, Program } from './group.js';
-import { Group, ids, levels, pass } from './group.js';
+import { Group, ids, levels, pass, withFakeTimers } from './group.js';
 
-beforeEach(() => void vi.useFakeTimers());
-afterEach(() => void vi.useRealTimers());
+withFakeTimers();
 
 interface Payment {
   readonly type: 'pay' | 'special';
@@ -31,7 +30,10 @@ function sumOf(before: number | undefined, { cents }: Payment): number {
   return (before ?? 0) + cents;
 }
 
-const bank = <State>(initialState: State, next: (state: State, payment: Payment) => State): Bank => ({
+const bank = <State>(
+  initialState: State,
+  next: (state: State, payment: Payment) => State,
+): Bank => ({
   initialState,
   reducer: (state, payment) => ({ state: next(state as State, payment), result: null }),
 });
@@ -40,7 +42,10 @@ const bank = <State>(initialState: State, next: (state: State, payment: Payment)
 const plain = (special: (accounts: Accounts, payment: Payment) => unknown = () => null): Bank =>
   bank<Accounts>({}, (accounts, payment) => {
     const note = payment.type === 'special' ? special(accounts, payment) : null;
-    return { ...accounts, [payment.key]: { cents: sumOf(accounts[payment.key]?.cents, payment), note } };
+    return {
+      ...accounts,
+      [payment.key]: { cents: sumOf(accounts[payment.key]?.cents, payment), note },
+    };
   });
 
 const add = (draft: Accounts, payment: Payment): void => {
@@ -53,7 +58,8 @@ const schema = z.object({ type: z.enum(['pay', 'special']), key: z.string(), cen
 const correct: Record<string, () => Bank> = {
   plain,
   timed: () => plain(() => void (performance.now() - Date.now())),
-  immer: () => bank<Accounts>({}, (state, payment) => produce(state, (draft) => add(draft, payment))),
+  immer: () =>
+    bank<Accounts>({}, (state, payment) => produce(state, (draft) => add(draft, payment))),
   redux: () => {
     const pay = (draft: Accounts, action: object): void => add(draft, action as Payment);
     const slice = createSlice({
@@ -82,10 +88,11 @@ const faulty: Record<string, () => Bank> = {
   chance: () => plain(() => Math.random() < 0.5),
   id: () => plain(() => randomUUID()),
   values: () => plain((_, { extra }) => show(extra)),
-  dictionary: () => plain((accounts, { key }) => {
-    const before = Object(accounts[key]?.note) as object;
-    return Object.assign(Object.create(null) as object, { had: 'toString' in before });
-  }),
+  dictionary: () =>
+    plain((accounts, { key }) => {
+      const before = Object(accounts[key]?.note) as object;
+      return Object.assign(Object.create(null) as object, { had: 'toString' in before });
+    }),
   'in place': () =>
     plain((accounts) => {
       for (const account of Object.values(accounts)) account.cents += 1;
@@ -109,7 +116,13 @@ const edits: Record<string, (program: Bank) => Partial<Bank>> = {
 };
 
 const shared = { city: 'Oslo' };
-const extras = [() => Buffer.from('hi'), () => -0, () => [shared, shared], () => new Map(), () => 7];
+const extras = [
+  () => Buffer.from('hi'),
+  () => -0,
+  () => [shared, shared],
+  () => new Map(),
+  () => 7,
+];
 
 const stepsOf = (isFaulty: boolean) => {
   const payment = fc.record({
@@ -121,7 +134,10 @@ const stepsOf = (isFaulty: boolean) => {
   const edit = fc.constantFrom(...(isFaulty ? Object.keys(edits) : ['none']));
   const restart = fc.record({ restart: fc.constantFrom('leader', ...ids), edit });
   const pay = fc.record({ payments: fc.array(payment, { minLength: 1, maxLength: 6 }) });
-  return fc.array(fc.oneof({ weight: 3, arbitrary: pay }, restart), { minLength: 4, maxLength: 14 });
+  return fc.array(fc.oneof({ weight: 3, arbitrary: pay }, restart), {
+    minLength: 4,
+    maxLength: 14,
+  });
 };
 
 type Steps = ReturnType<typeof stepsOf> extends fc.Arbitrary<infer Drawn> ? Drawn : never;
@@ -161,14 +177,15 @@ async function run(level: Level, program: Bank, entries: number, steps: Steps): 
   expect(ids.map((id) => group.of(id).run.error)).toEqual(ids.map(() => undefined));
   expect(centsOf(first)).toBe(centsOf(model));
   for (const other of others) expect(accountsOf(other)).toStrictEqual(accountsOf(first));
-  for (const { shown } of members) expect([...real]).toEqual(expect.arrayContaining(shown.map(centsOf)));
+  for (const { shown } of members)
+    expect([...real]).toEqual(expect.arrayContaining(shown.map(centsOf)));
   await group.stop(...ids);
   return [...errors, ...[...members].flatMap((member) => member.run.error ?? [])];
 }
 
 describe.each(levels)('on %s', (level) => {
   const entries = fc.constantFrom(3, 7, 1000);
-  const options = { seed, numRuns: sized({ gate: 4, campaign: 60 }) };
+  const options = { seed, endOnFailure: true, numRuns: sized({ gate: 4, campaign: 60 }) };
 
   it.each(Object.entries(correct))('a correct reducer is never refused: %s', async (_, make) => {
     const property = fc.asyncProperty(entries, stepsOf(false), async (every, steps) => {
@@ -183,7 +200,9 @@ describe.each(levels)('on %s', (level) => {
     let errors = 0;
     const property = fc.asyncProperty(entries, stepsOf(true), async (every, steps) => {
       for (const error of await run(level, make(), every, steps)) {
-        expect(['CommandFailed', 'NotApplied', 'StateDiffers', 'ReplayDiffers']).toContain(error.name);
+        expect(['CommandFailed', 'NotApplied', 'StateDiffers', 'ReplayDiffers']).toContain(
+          error.name,
+        );
         if (!error.message.includes('not enough')) errors += 1;
       }
     });

@@ -1,7 +1,7 @@
 /** Three nodes of a reducer on `loop` or as `customReplica`, for fake timers. All data is encoded. */
 import type { Observable } from 'rxjs';
 import { Subject } from 'rxjs';
-import { onTestFinished, vi } from 'vitest';
+import { beforeEach, onTestFinished, vi } from 'vitest';
 import { clock } from '../../adapters/clock/clock.js';
 import { byteCodec, valueCodec } from '../../adapters/codec/index.js';
 import { channelNetwork, subjectChannel } from '../../adapters/network/channel/channel-network.js';
@@ -59,10 +59,17 @@ export class Group<State, Command> {
     const store = memoryStore(this.disks.get(id));
     const codec = (this.level === 'loop' ? valueCodec() : byteCodec) as never;
     const channels = subjectChannel(this.relay$);
-    const network = channelNetwork({ cluster: 'x', id, commands: codec, snapshots: codec, channels });
+    const network = channelNetwork({
+      cluster: 'x',
+      id,
+      commands: codec,
+      snapshots: codec,
+      channels,
+    });
     const timing = clock({ random: () => ids.indexOf(id) / 3 });
     const run: Member<State, Command>['run'] = { isLeader: false };
-    const error = (cause: Error): void => void Object.assign(run, { isLeader: false, error: cause });
+    const error = (cause: Error): void =>
+      void Object.assign(run, { isLeader: false, error: cause });
     const shown: State[] = [];
     const onState = { next: (state: State) => void shown.push(state), error };
     const common = { id, initialVoters: ids };
@@ -114,7 +121,11 @@ export class Group<State, Command> {
   async send(...commands: Command[]): Promise<unknown[]> {
     const id = await this.leader();
     if (id === null) return commands.map(() => new Error('there is no leader'));
-    const sent = commands.map((command) => this.of(id).dispatch(command).catch((error: unknown) => error));
+    const sent = commands.map((command) =>
+      this.of(id)
+        .dispatch(command)
+        .catch((error: unknown) => error),
+    );
     const outcomes = (await outcomeOf(Promise.all(sent))) as unknown[];
     await pass(100);
     return outcomes;
@@ -130,4 +141,12 @@ export class Group<State, Command> {
 
 export async function pass(ms: number): Promise<void> {
   await vi.advanceTimersByTimeAsync(ms);
+}
+
+/** The timers stay fake until the groups of a test have stopped. */
+export function withFakeTimers(): void {
+  beforeEach(() => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+  });
 }

@@ -1,12 +1,11 @@
 /** Each node computes the same state, or ends. */
 import { randomUUID } from 'node:crypto';
 import { runInThisContext } from 'node:vm';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { Program } from './group.js';
-import { Group, ids, levels, pass } from './group.js';
+import { Group, ids, levels, pass, withFakeTimers } from './group.js';
 
-beforeEach(() => void vi.useFakeTimers());
-afterEach(() => void vi.useRealTimers());
+withFakeTimers();
 
 type Sum = Program<number, number | 'double'>;
 
@@ -30,7 +29,10 @@ const older: Pick<Sum, 'reducer'> = {
 /** Appends what `make` returns for the command `make`, and else the command. */
 const listOf = (make: () => unknown): Program<readonly unknown[], string> => ({
   initialState: [],
-  reducer: (list, command) => ({ state: [...list, command === 'make' ? make() : command], result: null }),
+  reducer: (list, command) => ({
+    state: [...list, command === 'make' ? make() : command],
+    result: null,
+  }),
 });
 
 describe.each(levels)('on %s', (level) => {
@@ -49,7 +51,10 @@ describe.each(levels)('on %s', (level) => {
     const events: [unknown, number][] = [];
     group.of('a').applied$.subscribe((event) => {
       const cursor = event.at.index * 4096 + event.at.offset;
-      events.push(['isSnapshot' in event ? 'marker' : 'error' in event ? 'x' : event.result, cursor]);
+      events.push([
+        'isSnapshot' in event ? 'marker' : 'error' in event ? 'x' : event.result,
+        cursor,
+      ]);
     });
     for (const command of [-9, -9, 2]) await group.send(command);
     expect(events.map(([text]) => text)).toEqual(['marker', 'x', 'x', 3]);
@@ -101,7 +106,10 @@ describe.each(levels)('on %s', (level) => {
     await group.send(5);
     group.disks.get('a')?.hold();
     group.disks.get('c')?.hold();
-    group.of('a').dispatch(-5).catch(() => undefined);
+    group
+      .of('a')
+      .dispatch(-5)
+      .catch(() => undefined);
     await pass(20);
     const stopped = group.stop('a');
     await pass(20);
@@ -180,7 +188,10 @@ describe.each(levels)('on %s', (level) => {
   it.each<[string, () => unknown]>([
     ['measures its time', () => void (performance.now() - Date.now() + Number(new Date()))],
     ['draws for a log', () => void Math.random()],
-    ['converts dates', () => [new Date(7).toISOString(), Date.UTC(2000), new Date(7) instanceof Date]],
+    [
+      'converts dates',
+      () => [new Date(7).toISOString(), Date.UTC(2000), new Date(7) instanceof Date],
+    ],
     ['compares a constructor', () => new Date(7).constructor === Date],
     ['has a subclass of Date', () => new (class extends Date {})(7).getTime()],
     ['has kept Date', () => new Date(7) instanceof RealDate || new Date(7).getTime()],
