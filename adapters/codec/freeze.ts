@@ -212,18 +212,18 @@ const unvalidated = new WeakSet();
 
 /**
  * The rule for a replica's entries that no leader has tried. Their outcomes must never change. It
- * freezes only plain containers, and stops at what is frozen already.
+ * freezes only plain containers, and stops at what is frozen already. A command is not validated.
  */
-export function freezeUntried<T>(state: T): T {
+export function freezeUntried<T>(state: T, isCommand = false): T {
   const rest: object[] = [];
   const visited: object[] = [];
   for (let each: unknown = state; isObject(each); each = rest.pop()) {
-    const fault = validatePrototype(each);
+    const fault = isCommand ? null : validatePrototype(each);
     if (fault !== null) {
       for (const container of visited) unvalidated.add(container);
       throw new TypeError(refusalText + fault);
     }
-    if (!freezeContainer(each) && !unvalidated.delete(each)) continue;
+    if (!freezeContainer(each) && (isCommand || !unvalidated.delete(each))) continue;
     visited.push(each);
     if (Array.isArray(each) || isMap(each) || isSet(each)) {
       const items: Iterable<unknown> = Array.isArray(each) ? Object.values(each) : each.values();
@@ -235,7 +235,7 @@ export function freezeUntried<T>(state: T): T {
       if (isObject(item) && Object.hasOwn(each, key)) rest.push(item);
     }
   }
-  if (isObject(state)) untried.add(state);
+  if (isObject(state) && !isCommand) untried.add(state);
   return state;
 }
 
