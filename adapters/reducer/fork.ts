@@ -16,7 +16,7 @@ export type Reduce<Command> = (
 
 export type Outcome<Command> = { readonly command: Command } & (
   | { state: unknown; readonly result: unknown; readonly applied: Applied }
-  /** `hasNewState`: the reducer has returned another state, and the node has refused its outcome. */
+  /** `hasNewState`: the reducer has returned another state, which the node has refused. */
   | { readonly error: unknown; readonly hasNewState: boolean }
 );
 

@@ -92,8 +92,8 @@ export interface Replica<State, Command, Result> extends NodeHandle {
    *
    * Each subscription begins with a marker, once the node has loaded and checked its stored log. A
    * marker also stands for a leader's snapshot, and for the activation of a new `version`. Until a
-   * version is active, the commands and results are those of `previous`. The stream ends as `state$`
-   * does.
+   * version is active, the commands and results are those of `previous`. The stream ends as
+   * `state$` does.
    *
    * @example
    * ```ts

@@ -28,7 +28,7 @@ const resultParts = 64;
 
 const remedy =
   'Start the node with the reducer that it had, and keep what that does with logged commands. ' +
-  'If you want the new state, set allowReplayDifferences: true for one start';
+  'If you want the new state, set allowReplayDifferences: true until the next snapshot';
 
 export class CheckedReducer<State, Command, Result, Batch, Data> {
   readonly replay: ReplayCheck;

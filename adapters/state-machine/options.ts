@@ -162,7 +162,8 @@ export interface StateMachineOptions<
   /**
    * A node ends if its reducer makes something else of a logged command than before its restart, or
    * fails where its leader has succeeded. True: it warns, and continues with its own state, which
-   * may lack acknowledged commands. For one start, if the old reducer is lost. Default false.
+   * may lack acknowledged commands. If the old reducer is lost, set it until the next snapshot.
+   * Default false.
    */
   readonly allowReplayDifferences?: boolean;
   readonly limits?: Partial<StateMachineLimits>;

@@ -56,7 +56,7 @@ export class Trial<Command, Result, Batch> {
   private end: (TrialPlace & { readonly tip: Tip<Command, Result, Batch> }) | null = null;
   private queue: Item<Command, Result, Batch>[] = [];
   private next = 0;
-  /** The proposals that the core has yet to answer, and those that it has refused for their place. */
+  /** The proposals that the core has yet to answer, and those that must be tried again. */
   private readonly sent = new Map<number, Item<Command, Result, Batch>>();
   private readonly refused: Item<Command, Result, Batch>[] = [];
   private readonly kept: LogIndex[] = [];

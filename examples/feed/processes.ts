@@ -19,13 +19,6 @@ function listen(server: Server, address = ''): Promise<unknown> {
 export async function runNode(id: string): Promise<void> {
   const node = await createNode(currentCluster(), id, Number(process.env['RELEASE'] ?? 1));
 
-  // A node that has skipped a command must end before it saves its state in a snapshot.
-  node.machine.applied$.subscribe((event) => {
-    if (!('error' in event)) return;
-    console.error(`${id} ends at entry ${event.at.index}: ${String(event.error)}`);
-    process.exit(1);
-  });
-
   await listen(node.server, peers.get(id));
   await listen(webServer(node), pages.get(id));
   rmSync(socketOf(id), { force: true });

@@ -1,4 +1,4 @@
-/** Three nodes of a reducer on `loop` or as `customReplica`, for fake timers. All data is encoded. */
+/** Three nodes of a reducer on `loop` or as `customReplica`. All their data is encoded. */
 import type { Observable } from 'rxjs';
 import { Subject } from 'rxjs';
 import { beforeEach, onTestFinished, vi } from 'vitest';

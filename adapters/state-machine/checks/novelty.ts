@@ -6,7 +6,7 @@
 /** Each novelty is checked this often. */
 const checks = 3;
 
-/** A field with more values, or an object with more fields, has data of users instead of a shape. */
+/** A field with more values, or an object with more fields, has data instead of a shape. */
 const maxValues = 128;
 const maxFields = 1024;
 const maxTextLength = 64;

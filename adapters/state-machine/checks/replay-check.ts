@@ -115,8 +115,8 @@ export class ReplayCheck implements ApplyCheck {
 
   /** A command that has succeeded on its leader has failed here. Throws what ends the node. */
   onOwnFailure(index: LogIndex, cause: unknown): void {
-    const failure = `a command that has succeeded on its leader fails here (${errorMessage(cause)})`;
-    this.onOwnFault(index, 'results', failure, cause);
+    const fault = `a command that has succeeded on its leader fails here (${errorMessage(cause)})`;
+    this.onOwnFault(index, 'results', fault, cause);
   }
 
   /** This node would get another state than its leader. Throws what ends the node. */

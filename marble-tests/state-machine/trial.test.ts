@@ -1,0 +1,155 @@
+/** The leader's trial, when other entries than its commands get into the log. */
+import { runInThisContext } from 'node:vm';
+import { map, mergeWith, pipe, Subject, take, tap } from 'rxjs';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { clock, turnScheduler } from '../../adapters/clock/index.js';
+import { diagram } from '../../adapters/testing/index.js';
+import { memoryNetwork } from '../../adapters/network/memory-network.js';
+import type { StateMachineOptions } from '../../adapters/state-machine/state-machine.js';
+import { stateMachine } from '../../adapters/state-machine/state-machine.js';
+import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
+import type { Action, Input, RaftConfig } from '../../lib/index.js';
+import { clusterOf, loop, raft } from '../../lib/index.js';
+import { outcomeOf } from '../stepped-time.js';
+import { pass, withFakeTimers } from './group.js';
+
+type Options = StateMachineOptions<number, number, string, never>;
+
+/** The result has the sum, and the place of the command. It refuses a negative sum. */
+const sums = {
+  initialState: 0,
+  reducer: (sum: number, by: number, at: { index: number; offset: number }) => {
+    if (sum + by < 0) throw new RangeError('not enough');
+    return { state: sum + by, result: `${sum + by} at ${at.index}.${at.offset}` };
+  },
+};
+
+it(
+  'a failure waits for the entries before it, because its cause may still be lost',
+  diagram(({ hot, expectObservable }) => {
+    const { adapter, dispatch$, applied$ } = stateMachine({ ...sums, initialState: 5 });
+    const { recovered, storage } = memoryStore(undefined, { writeMs: () => 4 });
+    const timing = clock({ electionTimeoutMs: { minimum: 100, jitter: 1 } });
+    const adapters = { clock: timing, storage, network: memoryNetwork().node('a') };
+    const core = raft({ id: 'a', initialVoters: ['a'], ...recovered });
+    const running = loop(core, { ...adapters, stateMachine: adapter } as never).subscribe();
+    hot('2s x').subscribe(() => running.unsubscribe());
+    const outcome$ = new Subject<string>();
+    hot('1s ab').subscribe(() =>
+      dispatch$(-5).subscribe({ next: () => outcome$.next('r'), error: () => outcome$.next('f') }),
+    );
+    const reported$ = applied$.pipe(map((event) => ('error' in event ? 'f' : 'r')));
+    expectObservable(outcome$).toBe('1s ----r---f');
+    expectObservable(reported$.pipe(take(3)), '1s ^').toBe('1s r---r---(f|)');
+  }),
+);
+
+describe('with fake timers', () => {
+  withFakeTimers();
+
+  async function start(
+    options: Partial<Options> = {},
+    config: Partial<RaftConfig<never, never>> = {},
+    disk = new MemoryDisk<never, never>(),
+  ) {
+    const machine = stateMachine({ ...sums, ...options });
+    const { recovered, storage } = memoryStore(disk, { writeMs: () => 2 });
+    const input$ = new Subject<Input<never, never>>();
+    const actions: Action[] = [];
+    const error = vi.fn();
+    const core = raft({ id: 'a', initialVoters: ['a'], ...config, ...recovered }, turnScheduler);
+    const network = memoryNetwork<never, never>().node('a');
+    const adapters = { clock: clock(), storage, network, stateMachine: machine.adapter as never };
+    const running = loop(pipe(mergeWith(input$), core), adapters)
+      .pipe(tap((action) => actions.push(action)))
+      .subscribe({ error });
+    onTestFinished(() => running.unsubscribe());
+    await pass(2000);
+    const send = (by: number) => machine.dispatch(by).catch((cause: Error) => cause.name);
+    const propose = (by: number) =>
+      input$.next({ type: 'proposed', proposal: -1, commands: [[by] as never] });
+    return { machine, actions, error, disk, running, send, propose, input$ };
+  }
+
+  const all = (promises: Promise<unknown>[]) => outcomeOf(Promise.all(promises));
+
+  it('commands are tried again if a change of the members takes their index', async () => {
+    const { send, input$, actions } = await start();
+    const config = { ...clusterOf(['a']), nonVoters: ['b'] };
+    input$.next({ type: 'configProposed', proposal: -1, config });
+    const outcomes = await all([send(1), send(-9), send(2)]);
+    expect(outcomes).toEqual(['1 at 4.0', 'CommandFailed', '3 at 6.0']);
+    const reasons = actions.flatMap((action) => (action.type === 'rejected' ? action.reason : []));
+    expect(reasons).toEqual(['logChanged', 'logChanged', 'logChanged']);
+  });
+
+  it("a command of the program's own proposal counts in the trial", async () => {
+    const { send, propose } = await start();
+    await all([send(5)]);
+    propose(-5);
+    expect(await all([send(-5), send(1)])).toEqual(['CommandFailed', '1 at 6.0']);
+  });
+
+  it('such a proposal may fail, and ends no node', async () => {
+    const first = await start();
+    first.propose(-5);
+    expect(await all([first.send(1)])).toEqual(['1 at 4.0']);
+    first.running.unsubscribe();
+    const { machine, error } = await start({}, {}, first.disk);
+    expect([machine.state, first.error.mock.calls, error.mock.calls]).toEqual([1, [], []]);
+  });
+
+  it('a command that the core refuses is no part of the next trial', async () => {
+    const { send } = await start({}, { limits: { uncommittedEntries: 1 } });
+    expect(await all([send(1), send(5)])).toEqual(['1 at 3.0', 'Overloaded']);
+    expect(await all([send(-5)])).toEqual(['CommandFailed']);
+  });
+
+  it('the commands of a batch that succeed close ranks', async () => {
+    const { send } = await start({ scheduler: turnScheduler });
+    const outcomes = await all([send(-1), send(2), send(-3), send(-2)]);
+    expect(outcomes).toEqual(['CommandFailed', '2 at 3.0', 'CommandFailed', '0 at 3.1']);
+  });
+
+  it('a pack that needs a command still lets one fail', async () => {
+    const pack = ([by]: readonly number[]) => (by as number).toFixed() as never;
+    const { send } = await start({ pack, unpack: (text: string) => [Number(text)] });
+    expect(await all([send(-1), send(2)])).toEqual(['CommandFailed', '2 at 3.0']);
+  });
+
+  it('with its own save and load, a reducer may work in place, and runs once', async () => {
+    const reducer = vi.fn((state: { sum: number }, by: number) => {
+      return { state, result: (state.sum += by) };
+    });
+    const own = { reducer, initialState: { sum: 0 }, save: structuredClone, load: structuredClone };
+    const { send } = await start(own as never);
+    expect(await all([send(1), send(2)])).toEqual([1, 3]);
+    expect(reducer).toHaveBeenCalledTimes(2);
+  });
+
+  it.each([
+    ['in strict mode', '"use strict";'],
+    ['outside of strict mode', ''],
+  ])('an untried log of a reducer that works in place %s ends the node', async (_, mode) => {
+    const code = `(state, by) => { ${mode} state.sum += by; return { state, result: null }; }`;
+    const reducer: unknown = runInThisContext(code);
+    const copies = { save: structuredClone, load: structuredClone };
+    const first = await start({ reducer, initialState: { sum: 0 }, ...copies } as never);
+    await all([first.send(1)]);
+    first.running.unsubscribe();
+    first.disk.marks = null;
+    const { error, running } = await start(
+      { reducer, initialState: { sum: 0 } } as never,
+      {},
+      first.disk,
+    );
+    expect(String(error.mock.calls[0])).toMatch(/ReplayDiffers.*return a changed copy/);
+    running.unsubscribe();
+    const again = await start(
+      { reducer, initialState: { sum: 0 }, ...copies } as never,
+      {},
+      first.disk,
+    );
+    expect(again.machine.state).toEqual({ sum: 1 });
+  });
+});
