@@ -80,16 +80,36 @@ export interface NewBatch {
   readonly checkedBy: readonly object[];
 }
 
-const newObjects = /* @__PURE__ */ new WeakMap<object, NewBatch>();
+/** As a base class, it lets the subclass add its private fields to an existing object. */
+const Existing = function (target: object): object {
+  return target;
+} as unknown as new (target: object) => object;
 
-/** A text is no key of a WeakMap, so the latest ones are kept, in two generations. */
+/** Keeps the note in a private field of the batch. A WeakMap costs a microsecond more for each. */
+class NotedBatch extends Existing {
+  #note: NewBatch | undefined;
+
+  static set(batch: object, note: NewBatch): void {
+    if (#note in batch) batch.#note = note;
+    else if (Object.isExtensible(batch)) new NotedBatch(batch).#note = note;
+    else frozenBatches.set(batch, note);
+  }
+
+  static get(batch: object): NewBatch | undefined {
+    return #note in batch ? batch.#note : frozenBatches.get(batch);
+  }
+}
+
+const frozenBatches = /* @__PURE__ */ new WeakMap<object, NewBatch>();
+
+/** A text has no identity, so the latest ones are kept, in two generations. */
 let [newTexts, olderTexts] = [new Map<unknown, NewBatch>(), new Map<unknown, NewBatch>()];
 let newTextBytes = 0;
 const maxTextBytes = 4 << 20;
 
 /** From now on, `encodeBatch` checks this batch. It never checks one from a log or a peer. */
 export function noteNewBatch(batch: unknown, note: NewBatch): void {
-  if (isObject(batch)) return void newObjects.set(batch, note);
+  if (isObject(batch)) return NotedBatch.set(batch, note);
   if (newTextBytes > maxTextBytes) {
     olderTexts = newTexts;
     newTexts = new Map();
@@ -106,7 +126,7 @@ export function noteNewBatch(batch: unknown, note: NewBatch): void {
 export function encodeBatch<C>(codec: Codec<C>, batch: C): Uint8Array {
   const bytes = encodeApart(codec, batch);
   const note = isObject(batch)
-    ? newObjects.get(batch)
+    ? NotedBatch.get(batch)
     : (newTexts.get(batch) ?? olderTexts.get(batch));
   if (!note || (note.isPlain && isTrustedCodec(codec)) || note.checkedBy.includes(codec)) {
     return bytes;

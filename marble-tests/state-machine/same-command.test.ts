@@ -224,6 +224,11 @@ describe('a codec that the state machine does not know', () => {
     expect(() => encode(command)).toThrow(new RegExp(`^commands: .*${text}.*pack and unpack`));
   });
 
+  it('throws at a new entry that is frozen', () => {
+    const batch = settingsOf().pack(Object.freeze([new Date(0)]));
+    expect(() => packEntries(entryOf(batch), json)).toThrow('command is a Date');
+  });
+
   it('decodes a new batch once, however often it encodes it', () => {
     const codec = { ...json, decode: vi.fn(json.decode) };
     const entries = entryOf(settingsOf().pack([1]));
