@@ -76,7 +76,7 @@ function serve(store: Store, node: NodeView): Service {
     store.maxBytes < Infinity ? node.inherited() !== 'nothing' : node.inherited() === 'commands';
   const write: Service['write'] = (request, receiver) =>
     gate.write(request.command, receiver, (passed) => {
-      const admitted = node.isRepeated(request) ? passed : admission.admit(request.command, passed);
+      const admitted = admission.admit(request.command, passed);
       if (admitted !== null) plain.write(request, admitted);
     });
   const read: Service['read'] = (request, receiver) => {

@@ -23,10 +23,12 @@ export interface DispatchOptions {
    * once, however often and on whichever node it is dispatched; each promise gets the first result.
    * Set it only if the program repeats a command after its own restart. By default each call gets
    * its own id, and is retried with that id for up to `timeoutMs` when a node is lost. The nodes
-   * drop an id after a day, or earlier beyond 10,000 ids or 16 MiB of results. A command that is
-   * repeated after that is applied again. The nodes compare the bytes of the commands. With a codec
-   * that gives other bytes each time, a repetition is not applied either, but rejects with
-   * `CommandFailed`: the id "belongs to another command".
+   * keep an id for at least ten minutes, and the latest 10,000 for a day, up to 16 MiB of results.
+   * A command that is repeated after that is applied again. While the other ids and their results
+   * take 64 MiB, which is about 400,000 UUIDs, a command with a new id rejects with `Overloaded`.
+   * The nodes compare the bytes of the commands. With a codec that gives other bytes each time, a
+   * repetition is not applied either, but rejects with `CommandFailed`: the id "belongs to another
+   * command".
    */
   readonly requestId?: string;
 }

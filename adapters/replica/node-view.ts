@@ -6,7 +6,7 @@ import type { LogPosition, NodeId } from '../../lib/position.js';
 import type { StateMachine } from '../state-machine/state-machine.js';
 import type { Members } from './formats.js';
 import type { Batch } from './operators/unloading.js';
-import type { LoggedCommand, LogItem } from './requests/command-log.js';
+import type { LogItem } from './requests/command-log.js';
 import type { Inherited, StoredIndexes } from './state/log-indexes.js';
 import type { TrackedStatus } from './status.js';
 
@@ -30,7 +30,5 @@ export interface NodeView<S = unknown> {
   readonly lastPosition: () => LogPosition;
   /** What earlier leaders have logged, and this one has yet to apply. */
   readonly inherited: () => Inherited;
-  /** Whether the command only gets its first result again, and so needs no room. */
-  readonly isRepeated: (command: LoggedCommand) => boolean;
   readonly askMembers: () => Promise<Members>;
 }

@@ -181,8 +181,6 @@ function viewOf<S>(
     isSnapshotAwaited$: snapshots.isAwaited$,
     lastPosition: () => core.log.lastPosition,
     inherited: () => inheritedAfter(log.appliedIndex, core),
-    isRepeated: ({ requestId }) =>
-      typeof requestId === 'string' && replicated.sessions.hasCustomId(requestId),
     askMembers: () => askMembers(tracker.current, connect),
   };
 }

@@ -377,7 +377,7 @@ describe('a request id', () => {
     expect(leader.state).toEqual(['x']);
   });
 
-  it('is removed after many others', async () => {
+  it('is kept after many others', async () => {
     start();
     const leader = await cluster.leader();
     const { dispatch } = leader;
@@ -386,7 +386,7 @@ describe('a request id', () => {
       dispatch({ add: 'poison' }, { requestId: `${i}` }).catch(() => null),
     );
     await outcomeOf(Promise.all(others));
-    expect(await outcomeOf(dispatch({ add: 'x' }, { requestId }))).toEqual({ place: 2 });
+    expect(await outcomeOf(dispatch({ add: 'x' }, { requestId }))).toEqual({ place: 1 });
   });
 });
 

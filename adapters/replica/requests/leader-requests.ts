@@ -7,20 +7,25 @@ import type { Administration, AdministrationRequest } from '../duties/administra
 import type { OwnView } from '../duties/own-view.js';
 import type { Machine, Service } from '../machine.js';
 import type { NodeAnswer, NodeRequest, QueryRequest } from '../protocol.js';
+import { answerRepetitions } from './repetitions.js';
 
 export class LeaderRequests {
+  private readonly write: Service['write'];
+
   constructor(
     private readonly node: OwnView,
     private readonly service: Service,
     private readonly administration: Administration | undefined,
-  ) {}
+  ) {
+    this.write = answerRepetitions(node, service.write);
+  }
 
   /** Rejects as the state machine does. */
   answer(request: NodeRequest, receiver: Receiver<NodeAnswer>): void {
     const { log, machine } = this.node;
     switch (request.type) {
       case 'dispatch':
-        return this.service.write(request, converting(receiver, resultAnswer));
+        return this.write(request, converting(receiver, resultAnswer));
       case 'add':
       case 'remove':
       case 'changeVoters':

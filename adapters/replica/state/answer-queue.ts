@@ -60,6 +60,13 @@ export class AnswerQueue {
     this.#start = 0;
   }
 
+  clone(): AnswerQueue {
+    const queue = new AnswerQueue();
+    queue.#answers = this.toArray();
+    queue.#highestNumber = this.#highestNumber;
+    return queue;
+  }
+
   /** Copies only the references, which is much faster than visiting each answer. */
   toArray(): NumberedAnswer[] {
     return this.#answers.slice(this.#start) as NumberedAnswer[];

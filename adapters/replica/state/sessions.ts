@@ -1,15 +1,17 @@
 /**
  * Remembers the answers to the latest commands with a request id, so that a repeated command gets
  * the same answer and is not applied twice (thesis §6.3). The table is part of the replicated
- * state: only the log may decide what it contains, or the nodes' states would differ.
+ * state: only the log may decide what it contains, or the nodes' states would differ. What it
+ * evicts moves to `EvictedIds`, which is not replicated.
  */
 import { DecodeError, pack, unpackList } from '../../codec/message-pack.js';
 import { textCodec } from '../../codec/values.js';
 import { OutcomeUnknown } from '../../errors.js';
-import type { ParsedRequestId } from '../requests/command-log.js';
+import type { ParsedRequestId, RequestId } from '../requests/command-log.js';
 import { isCount } from '../requests/command-log.js';
 import type { Answer, NumberedAnswer } from './answer-queue.js';
 import { AnswerQueue } from './answer-queue.js';
+import { EvictedIds, evictedBytes } from './evicted-ids.js';
 
 /** A session ends after more idle hours than this. The leader logs one expiry per hour. */
 export const maxIdleHours = 24;
@@ -24,6 +26,8 @@ export const rememberedBytes = 16 << 20;
  */
 export const maxErrorLength = 256;
 
+const notKept = 'the answer to this command is not kept any more';
+
 interface Session {
   /** Commands up to this number are not applied any more. */
   answered: number;
@@ -37,20 +41,34 @@ type Client = string | number;
 /** Mutable: copying the table for each command would be slow. */
 export class SessionTable {
   // Each custom id takes one session. Many of them must not displace the other clients.
-  private readonly customIds = new Sessions();
-  private readonly generatedIds = new Sessions();
+  private readonly customIds: Sessions;
+  private readonly generatedIds: Sessions;
+
+  constructor(keepsEvicted = true) {
+    this.customIds = new Sessions(keepsEvicted ? new EvictedIds() : null);
+    this.generatedIds = new Sessions(keepsEvicted ? new EvictedIds() : null);
+  }
 
   get isEmpty(): boolean {
     return this.customIds.sessions.size + this.generatedIds.sessions.size === 0;
   }
 
   get bytes(): number {
-    return this.customIds.bytes + this.generatedIds.bytes;
+    const evicted = this.evictedIds.reduce((sum, { bytes }) => sum + bytes, 0);
+    return this.customIds.bytes + this.generatedIds.bytes + evicted;
   }
 
-  /** Whether a command with this custom request id was applied. */
-  hasCustomId(requestId: string): boolean {
-    return this.customIds.sessions.has(requestId);
+  /** False if the id would evict another one, for which there is no room. */
+  hasRoomFor({ client }: ParsedRequestId): boolean {
+    const { evicted, sessions } = this.tableOf(client);
+    return (evicted?.bytes ?? 0) < evictedBytes || sessions.has(client);
+  }
+
+  /** Like `find`, but also for evicted ids. No command's effect may depend on it. */
+  recall(id: ParsedRequestId): Answer | undefined {
+    const answer = this.find(id) ?? this.tableOf(id.client).evicted?.find(id.client, id.number);
+    if (answer === null) throw new OutcomeUnknown(notKept);
+    return answer;
   }
 
   /** Throws an OutcomeUnknown if the table no longer has the answer to this command. */
@@ -58,7 +76,7 @@ export class SessionTable {
     const session = this.tableOf(client).sessions.get(client);
     const answer = session?.answers.find(number);
     if (answer === undefined && session !== undefined && number <= session.answered) {
-      throw new OutcomeUnknown('the answer to this command is not kept any more');
+      throw new OutcomeUnknown(notKept);
     }
     return answer;
   }
@@ -70,9 +88,9 @@ export class SessionTable {
     table.trim(session);
   }
 
-  /** A table that changes apart from this one. */
+  /** A table that changes apart from this one. It keeps no evicted ids. */
   clone(): SessionTable {
-    const table = new SessionTable();
+    const table = new SessionTable(false);
     table.customIds.copyFrom(this.customIds);
     table.generatedIds.copyFrom(this.generatedIds);
     return table;
@@ -83,11 +101,17 @@ export class SessionTable {
     this.generatedIds.expire();
   }
 
+  ageEvicted(): void {
+    for (const evicted of this.evictedIds) evicted.age();
+  }
+
   /**
    * Copies the table as it is now, and encodes each piece when it is taken.
    *
    * A piece is a flat list of rows `client, answered, number, digest, result`. The last row of an
-   * idle or empty session has the number 0, and holds `idleHours` in `digest`.
+   * idle or empty session has the number 0, and holds `idleHours` in `digest`. Each block of
+   * evicted ids is the `result` of one more such row of the last session. So a node that knows no
+   * evicted ids skips them, and has the same table.
    */
   pieces(): Iterable<Uint8Array> & { readonly length: number } {
     const copies: SessionCopy[] = [];
@@ -98,7 +122,9 @@ export class SessionTable {
       });
       bytes += table.bytes + table.sessions.size * sessionBytes;
     }
-    return Object.assign(encodeSessions(copies), { length: Math.ceil(bytes / pieceBytes) });
+    const blocks = copies.length === 0 ? [] : this.evictedIds.flatMap((each) => each.save());
+    const length = Math.ceil(bytes / pieceBytes) + blocks.length;
+    return Object.assign(encodeSessions(copies, blocks), { length });
   }
 
   /** Adds the answers of a piece. Throws a DecodeError. */
@@ -117,7 +143,13 @@ export class SessionTable {
       const copy = typeof result === 'string' ? result : new Uint8Array(result);
       if (number === 0) session.idleHours = digest;
       else table.add(session, number, { digest, result: copy });
+      if (number > 0 || typeof copy === 'string') continue;
+      EvictedIds.restore(copy, (each) => this.tableOf(each).evicted as EvictedIds);
     }
+  }
+
+  private get evictedIds(): EvictedIds[] {
+    return [this.customIds, this.generatedIds].flatMap(({ evicted }) => evicted ?? []);
   }
 
   private tableOf(client: Client): Sessions {
@@ -132,14 +164,24 @@ class Sessions {
   /** The sum of `sizeOf` over all answers. */
   bytes = 0;
   private newest: Client | null = null;
+  /** `toEqual` ignores `#` fields, so tests compare only what is replicated. */
+  readonly #evicted: EvictedIds | null;
 
-  copyFrom({ sessions }: Sessions): void {
-    for (const [client, { answered, idleHours, answers }] of sessions) {
-      const session = this.touch(client, answered);
-      session.idleHours = idleHours;
-      for (const { number, digest, result } of answers) session.answers.add(number, digest, result);
-      for (const answer of answers) this.bytes += sizeOf(answer);
-    }
+  /** Null: what is evicted is dropped. */
+  constructor(evicted: EvictedIds | null) {
+    this.#evicted = evicted;
+  }
+
+  get evicted(): EvictedIds | null {
+    return this.#evicted;
+  }
+
+  copyFrom({ sessions, bytes, newest }: Sessions): void {
+    sessions.forEach(({ answered, idleHours, answers }, client) => {
+      this.sessions.set(client, { answered, idleHours, answers: answers.clone() });
+    });
+    this.bytes = bytes;
+    this.newest = newest;
   }
 
   /** Returns the session of a client, and makes it the newest one. */
@@ -190,12 +232,17 @@ class Sessions {
     for (const [client, session] of this.sessions) {
       if (!this.isFull()) return;
       const { answers } = session;
+      const answer = answers.first;
       while (answers.first !== null) {
         if (!this.isFull() || (client === this.newest && answers.first === answers.last)) return;
         session.answered = Math.max(session.answered, answers.first.number);
         this.removeFirst(answers);
       }
-      if (client !== this.newest) this.sessions.delete(client);
+      if (client === this.newest) continue;
+      this.sessions.delete(client);
+      // A client gets no result again, so large results of commands without an id take no room.
+      if (typeof client === 'number') this.#evicted?.add([client, session.answered, null]);
+      else this.#evicted?.add([client, answer?.digest ?? 0, answer?.result ?? null]);
     }
   }
 
@@ -219,7 +266,10 @@ interface SessionCopy extends Omit<Session, 'answers'> {
  * Yields exactly as many pieces as `pieces()` announced. An answer larger than a piece may be
  * followed by empty pieces.
  */
-function* encodeSessions(sessions: readonly SessionCopy[]): Generator<Uint8Array> {
+function* encodeSessions(
+  sessions: readonly SessionCopy[],
+  blocks: readonly (() => Uint8Array)[],
+): Generator<Uint8Array> {
   const fields: unknown[] = [];
   let bytes = 0;
   for (const { client, answered, idleHours, answers } of sessions) {
@@ -232,6 +282,10 @@ function* encodeSessions(sessions: readonly SessionCopy[]): Generator<Uint8Array
     bytes += sessionBytes;
   }
   for (; bytes > 0; bytes -= pieceBytes) yield pack(fields.splice(0));
+  const last = sessions.at(-1);
+  for (const block of blocks) {
+    yield pack([last?.client, last?.answered, 0, last?.idleHours, block()]);
+  }
 }
 
 /** A shorter result counts as this many bytes, so each kind of id has at most 524,288 answers. */
@@ -246,6 +300,20 @@ function truncate(result: Answer['result']): Answer['result'] {
   if (typeof result !== 'string') return result;
   // Make a copy: a slice keeps the whole message in memory.
   return textCodec.decode(new TextEncoder().encode(result.slice(0, maxErrorLength)));
+}
+
+/** A client never gives one number to two commands, but a text may be used twice by mistake. */
+export function digestOfCommand(requestId: RequestId, command: Uint8Array): number {
+  return typeof requestId === 'string' ? digestOf(command) : 0;
+}
+
+/** Returns the first result of a repeated command, or throws its error. */
+export function repeatedResult(earlier: Answer, requestId: RequestId, digest: number): Uint8Array {
+  if (earlier.digest !== digest) {
+    throw new Error(`the request id ${String(requestId)} belongs to another command`);
+  }
+  if (typeof earlier.result === 'string') throw new Error(earlier.result);
+  return earlier.result;
 }
 
 /** FNV-1a with 32 bits. It detects mistakes, not attacks. */

@@ -117,9 +117,9 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a repeated command is applied again',
     failure: 'E12',
-    file: 'adapters/replica/state/replicated-state.ts',
-    before: 'earlier !== undefined',
-    after: "earlier !== undefined && typeof requestId === 'string'",
+    file: 'adapters/replica/state/sessions.ts',
+    before: 'const session = this.tableOf(client).sessions.get(client);',
+    after: 'const session = this.customIds.sessions.get(client);',
     scenario: 'a kill of the leader',
   },
   {
