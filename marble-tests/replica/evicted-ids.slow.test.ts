@@ -176,7 +176,7 @@ describe('the session table', () => {
   it('keeps the age of evicted ids in a snapshot, but counts no step that a restart brings', () => {
     let table = filled();
     const age = (ms: number) => {
-      for (let left = ms; left > 0; left -= ageStepMs) table.ageEvicted();
+      for (let left = ms; left > 0; left -= ageStepMs) Array.from(table.ageEvicted());
     };
     age(10 * minuteMs);
     for (let restarts = 0; restarts < 3; restarts += 1) {

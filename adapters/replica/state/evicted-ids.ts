@@ -82,11 +82,14 @@ export class EvictedIds {
     if (this.resultBytes > hardLimitBytes) this.dropResults();
   }
 
-  /** Call it after each `ageStepMs`. */
-  age(): void {
+  /** Call it after each `ageStepMs`. Yields after each block that it drops. */
+  *age(): Generator<void> {
     this.close();
     for (const block of this.blocks) block.age += 1;
-    while ((this.blocks[0]?.age ?? 0) > maxAge) this.dropOldest();
+    while ((this.blocks[0]?.age ?? 0) > maxAge) {
+      this.dropOldest();
+      yield;
+    }
   }
 
   /** Copies the blocks as they are now. Each function encodes one: its age, and its rows. */

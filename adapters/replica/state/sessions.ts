@@ -101,8 +101,9 @@ export class SessionTable {
     this.generatedIds.expire();
   }
 
-  ageEvicted(): void {
-    for (const evicted of this.evictedIds) evicted.age();
+  /** See `EvictedIds.age`. */
+  *ageEvicted(): Generator<void> {
+    for (const evicted of this.evictedIds) yield* evicted.age();
   }
 
   /**
