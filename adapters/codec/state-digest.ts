@@ -100,7 +100,8 @@ export class StateDigest {
   }
 
   private endsSlice(): boolean {
-    if ((this.work += 1) < workPerSlice) return false;
+    this.work += 1;
+    if (this.work < workPerSlice) return false;
     this.work = 0;
     return true;
   }

@@ -104,7 +104,7 @@ const digests = new WeakMap<Machine, WatchedDigest>();
 
 function digestOf(node: Answering['node'], machine: Machine): WatchedDigest | undefined {
   if (machine.watchedState !== undefined && !digests.has(machine)) {
-    digests.set(machine, new WatchedDigest(node, () => machine.watchedState?.()));
+    digests.set(machine, new WatchedDigest(node, machine.watchedState));
   }
   return digests.get(machine);
 }

@@ -30,7 +30,8 @@ export class WatchedDigest {
 
   /** After the last client, no work goes on, and no old state is kept. */
   close(): void {
-    if ((this.clients -= 1) > 0) return;
+    this.clients -= 1;
+    if (this.clients > 0) return;
     this.nextSlice.unsubscribe();
     this.isUpdating = false;
     this.digest = new StateDigest();

@@ -22,10 +22,11 @@ export function oncePerOutcome<T>(send: () => ObservableInput<T>): Observable<T>
     const earlier$ = abandoned.shift();
     const outcome$ = earlier$ ?? new AsyncSubject<T>();
     let isDelivered = false;
-    return new Observable<T>((subscriber) => {
+    const command$ = new Observable<T>((subscriber) => {
       outcome$.subscribe(subscriber);
       if (earlier$ === undefined) defer(send).subscribe(outcome$);
-    }).pipe(
+    });
+    return command$.pipe(
       stackSafe(),
       tap({
         next: () => (isDelivered = true),

@@ -10,6 +10,7 @@ type State = Pick<
   | 'restore'
   | 'checksums'
   | 'fingerprint'
+  | 'watchedState'
   | 'format'
   | 'replay'
   | 'file'
@@ -30,6 +31,7 @@ export function stateOf(store: Store): State {
     file: store.file,
     loader: undefined,
     trailer: undefined,
+    watchedState: undefined,
     capacity: {
       ownLimit: () => store.ownLimit,
       keepTo: (other) => void (store.otherLimit = other),

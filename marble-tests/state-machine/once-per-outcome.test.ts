@@ -2,10 +2,12 @@
 import type { Observable } from 'rxjs';
 import {
   concatMap,
+  delay,
   firstValueFrom,
   lastValueFrom,
   map,
   merge,
+  of,
   range,
   retry,
   Subject,
@@ -92,8 +94,11 @@ it(
     const sum$ = timer(1500).pipe(
       switchMap(() => {
         const add$ = b.current().dispatch$(3);
-        add$.subscribe().unsubscribe();
-        return timer(1000).pipe(switchMap(() => add$));
+        const left$ = merge(add$, of(0)).pipe(take(1));
+        return left$.pipe(
+          delay(1000),
+          switchMap(() => add$),
+        );
       }),
     );
     shows(sum$, '    --3-');
