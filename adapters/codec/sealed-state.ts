@@ -21,7 +21,7 @@ export const loadableStates = /* @__PURE__ */ shared(
 );
 
 /** The data of snapshots that the user's own `save` has made, or the user's own `load` gets. */
-export const savedData = /* @__PURE__ */ shared('savedData', new WeakSet<object>());
+export const savedData = /* @__PURE__ */ shared('savedData', new WeakSet());
 
 type Open = (sealed: SealedState) => unknown;
 

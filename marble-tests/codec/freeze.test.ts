@@ -216,9 +216,9 @@ it('a refusal names the path, also within a collection', () => {
 
 it('an untried entry may leave holes, dates and values of collections open until a tried one', () => {
   const row = { balance: 5 };
-  const state = freezeUntried({ cells: new Array(9), at: new Date(0), rows: List([row]) });
+  const state = freezeUntried({ cells: new Array<number>(9), at: new Date(0), rows: List([row]) });
   expect([state.at.setTime(1), (row.balance -= 5)]).toEqual([1, 0]);
-  expect(errorOf(() => freezeUntried([Object.create(null)]))).toSatisfy(isStateRefusal);
+  expect(errorOf(() => freezeUntried([Object.create(null) as object]))).toSatisfy(isStateRefusal);
   freezeRest(state);
   expect(errorOf(() => (row.balance -= 5))).toSatisfy(isChangeInPlace);
 });

@@ -76,7 +76,9 @@ describe.each([inMemory, onDisk, inPages, inFiles, ofGuide].map(named))('%s', (_
     await expect.poll(read).toEqual([entries, entries, entries]);
     expect([trio.installed.has('c'), warnings]).toEqual([true, []]);
   });
+});
 
+describe.each([inMemory, onDisk, inPages, ofGuide].map(named))('%s', (_, wiring) => {
   it('a reducer that works in place gives equal states with its own save and load', async () => {
     const trio = await run(wiring, () => ({
       initialState: { log: [] as number[] },

@@ -127,7 +127,9 @@ it('a node with another state ends, also if the others have a NaN', async () => 
 });
 
 it('a state that can not be saved is reported once, with its path, and in the status', async () => {
-  class Order {}
+  class Order {
+    id = 7;
+  }
   const reducer = () => ({ state: { orders: new Map([[7, new Order()]]) }, result: 0 });
   await outcomeOf(cluster.node('a').stop());
   cluster.start('a', { reducer: reducer as unknown as Sum, snapshotEvery: { entries: 1 } });

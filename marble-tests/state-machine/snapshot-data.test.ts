@@ -212,7 +212,7 @@ it('the default load refuses a class that an adapter has stripped, unless it has
   expect(errorsOf(new Till())).toMatchObject([{ name: 'ConfigError', field: 'load' }]);
 });
 
-it.each([
+it.each<[string, object]>([
   ['the state itself', {}],
   ['saveAndLoad', saveAndLoad(inlineSnapshots)],
   ['an own save', { save: (state: unknown) => ({ state }), load: () => [] }],
@@ -221,7 +221,7 @@ it.each([
     reducer: (state) => ({ state, result: null }),
     initialState: Array<string>(800).fill('x'.repeat(100)),
     snapshotEvery: { entries: 1 },
-    ...(options as object),
+    ...options,
   });
   // Each command counts as about 200 bytes.
   for (const [commands, count] of [
