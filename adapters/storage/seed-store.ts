@@ -131,7 +131,7 @@ function digestOf<C, S>({ term, snapshot, entries }: Seed<C, S>): string {
   const data = isSnapshotFile(snapshot?.data) ? snapshot.data.digest : snapshot?.data;
   // A part that can't be traversed must not hide the others.
   const parts = [term, { ...entries, configs: null, commands: null }, entries.commands, data];
-  return parts.map(fingerprintOf).join();
+  return parts.map((part) => fingerprintOf(part)).join();
 }
 
 /** Sorted as `initialVoters` are, so that all voters get the same log. */
