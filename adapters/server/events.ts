@@ -157,7 +157,8 @@ function reasonText(reason: string): string {
     return 'it was founded, restored or recovered separately. Check the addresses and --data';
   }
   if (reason === 'version') {
-    return `the other node does not support protocol ${oldestProtocolVersion}. Upgrade the older node`;
+    const advice = 'Upgrade the older node';
+    return `the other node does not support protocol ${oldestProtocolVersion}. ${advice}`;
   }
   if (reason !== 'initialVoters') return reason;
   return 'its initial members differ. Start all nodes of a new cluster with the same --peers';

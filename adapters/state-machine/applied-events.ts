@@ -56,6 +56,10 @@ export class AppliedEvents<State, Command, Result> {
     return this.events.length;
   }
 
+  get isObserved(): boolean {
+    return this.subscribers.size + this.waiting.size > 0;
+  }
+
   /** Call it before the reducer runs. Returns whether the command must be passed to `add`. */
   beforeCommand(at: CommandPosition): boolean {
     if (!this.isBusy) this.admit();

@@ -18,7 +18,7 @@ import { isPromise } from '../codec/realms.js';
 import { isRefusal } from '../codec/values.js';
 import { CommandFailed, OutcomeUnknown, endsNode, warnOfUnsavedState } from '../errors.js';
 import type { ForStateMachine } from '../storage/for-state-machine.js';
-import type { StateMachineSettings } from './options.js';
+import type { MeasuredBatch, StateMachineSettings } from './options.js';
 import { byteLength, requireOutcome } from './options.js';
 import type { Requests } from './requests.js';
 import type { BatchProposal, PendingRequest } from './pending.js';
@@ -237,6 +237,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
   }
 
   private publish(hasChanged: boolean): void {
+    this.settings.onState?.(this.state);
     this.settings.check?.onApplied(this.applied.index);
     this.hasHiddenChange ||= hasChanged;
     if (this.settings.isHidden?.() !== true) {
@@ -255,7 +256,8 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
 
   private applyBatch(batch: Batch, position: LogPosition): void {
     // Unpack first: if that throws after the requests were removed, their promises never settle.
-    const measured = this.settings.unpackMeasured?.(batch);
+    const tried = this.requests.proposals.at(position)?.unpacked as MeasuredBatch<Command> | undefined;
+    const measured = tried && !this.settings.showsCommands?.() ? tried : this.settings.unpackMeasured?.(batch);
     const commands = measured?.commands ?? [...this.settings.unpack(batch)];
     const proposal = this.requests.proposals.take(position);
     const {

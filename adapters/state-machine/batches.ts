@@ -75,7 +75,7 @@ function unpackingApart<Batch, Commands>(
 }
 
 function copyOf<T>(value: T): T {
-  return typeof value === 'object' ? copyCommand(value).copy : value;
+  return typeof value === 'object' ? copyCommand(value, Infinity, false).copy : value;
 }
 
 /** Makes the batch that the log keeps. It is what the other nodes will decode. */
@@ -184,7 +184,7 @@ function copyBatch<Command>(
   let isMeasured = isDefault;
   let total = 0;
   commands.forEach((command, at) => {
-    const copied = typeof command === 'object' ? copyCommand(command) : null;
+    const copied = typeof command === 'object' ? copyCommand(command, Infinity, false) : null;
     if (copied !== null) commands[at] = copied.copy;
     const bytes = copied?.bytes ?? Infinity;
     isMeasured &&= bytes <= maxBytes;

@@ -33,6 +33,8 @@ const remedy =
 export class CheckedReducer<State, Command, Result, Batch, Data> {
   readonly replay: ReplayCheck;
   private readonly check = new CommandCheck();
+  /** The last frozen state, while later ones are not frozen yet. */
+  private frozen: { readonly state: State } | null = null;
   private link: StatusLink | null = null;
   private applied: () => State = () => this.settings.initialState;
 
@@ -58,6 +60,12 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
     return isFrozen && !allowReplayDifferences ? fingerprintOf(initialState) >>> 0 : undefined;
   }
 
+  /** Call it before anything sees the applied state. */
+  freezeApplied(state: State): void {
+    if (this.frozen !== null) freeze(state, this.frozen.state);
+    this.frozen = null;
+  }
+
   /** Applies a committed command. Throws what the reducer throws, or what must end the node. */
   apply(
     state: State,
@@ -73,13 +81,16 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
   private run(state: State, command: Command, at: CommandPosition): Outcome<State, Result> {
     const { isFrozen, allowReplayDifferences, copy } = this.settings;
     const isTried = at.term > (this.link?.node?.triedAfter ?? Infinity);
+    // A tried command changes nothing in place, so one pass freezes the outcome of many.
+    if (isFrozen && isTried) this.frozen ??= { state };
+    else this.freezeApplied(state);
     try {
       if (isFrozen && !isTried && this.link !== null) {
         const reduce = (from: State, each: Command): unknown => this.reduce(from, each, at);
         this.check.requireUnchanged(reduce, state, command, () => copy?.(command) ?? command);
       }
       const outcome = this.reduce(state, command, at);
-      if (isFrozen) freeze(outcome.state, state);
+      if (isFrozen && !isTried) freeze(outcome.state, state);
       return outcome;
     } catch (cause) {
       const failure = errorMessage(cause);
@@ -121,10 +132,11 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
       this.reduce(state, command, { term, index, offset: outcomes.length });
     try {
       // The reducer may change its command, so each run gets a copy of its own.
-      const commands = this.unpack(batch);
+      const unpacked = this.settings.unpackMeasured?.(batch);
+      const commands = unpacked?.commands ?? this.settings.unpack(batch);
       const spares: (Command | undefined)[][] = [];
       let [at, runs] = [0, 0];
-      const copy = (): Command => (spares[runs++] ??= [...this.unpack(batch)])[at] as Command;
+      const copy = (): Command => (spares[runs++] ??= [...this.settings.unpack(batch)])[at] as Command;
       for (; at < commands.length; at += 1, runs = 0) {
         try {
           const { state, result } = this.check.run(
@@ -143,8 +155,8 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
       }
       // Nothing sees the states within an entry, and each may be a large copy.
       for (const outcome of outcomes) outcome.state = tip.state;
-      if (verdicts.size === 0) return { batch, verdicts, outcomes };
-      const all = this.unpack(batch);
+      if (verdicts.size === 0) return { batch, verdicts, outcomes, unpacked: { commands, bytes: unpacked?.bytes } };
+      const all = this.settings.unpack(batch);
       const onApplied = (): void => {
         let offset = outcomes.length;
         for (const [each, { error }] of verdicts) {
@@ -163,9 +175,5 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
         verdicts: new Map(given.map((_, at) => [at, verdicts.get(at) ?? { error }])),
       };
     }
-  }
-
-  private unpack(batch: Batch): readonly Command[] {
-    return this.settings.unpackMeasured?.(batch).commands ?? this.settings.unpack(batch);
   }
 }

@@ -38,8 +38,9 @@ export interface CopiedCommand<T> {
  * they are, and make `isComplete` false. `structuredClone` would strip their classes, and throws
  * for the proxies of Vue. A command of more than `maxBytes` may be returned as it is.
  */
-export function copyCommand<T>(command: T, maxBytes = Infinity): CopiedCommand<T> {
+export function copyCommand<T>(command: T, maxBytes = Infinity, validates = true): CopiedCommand<T> {
   const pass = new CopyPass(maxBytes);
+  pass.isPlain = validates;
   try {
     const copy = pass.copy(command, maxCommandDepth) as T;
     // `sizeOfValue` counts no header for a text or for bytes that are the whole command.

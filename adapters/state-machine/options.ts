@@ -248,6 +248,10 @@ export interface StateMachineSettings<State, Command, Result, Batch, Data> {
   readonly onLink?: (link: StatusLink, state: () => State) => StateMachineInput<Batch, Data> | null;
   /** Called once, before `onLink`, if the node has a store of rxraft. */
   readonly onStore?: (store: ForStateMachine) => void;
+  /** Called with each state before anything else sees it. */
+  readonly onState?: (state: State) => void;
+  /** True if a command that this node has tried must still be unpacked, for `applied$`. */
+  readonly showsCommands?: () => boolean;
   readonly onEnd?: () => void;
   readonly limits: StateMachineLimits;
   readonly scheduler: SchedulerLike | null;

@@ -10,6 +10,7 @@ import type { StateMachineAction, Refusal, Role } from '../../lib/action.js';
 import type { LogIndex, LogPosition, NodeId, Term } from '../../lib/position.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import type { RequestError } from '../errors.js';
+import type { MeasuredBatch } from './options.js';
 import { NotApplied, OutcomeUnknown, Overloaded, refusalError } from '../errors.js';
 
 /** The outcome of a command that the leader's trial has kept out of the log. */
@@ -80,6 +81,8 @@ export interface BatchProposal<Result> {
   readonly unlogged?: readonly (readonly [PendingRequest<Result>, Verdict<Result>])[];
   /** What the trial has made of each command. The reducer of the settings gets it. */
   readonly outcomes?: readonly unknown[] | undefined;
+  /** The commands that the trial has run. The reducer may have changed them. */
+  readonly unpacked?: MeasuredBatch<unknown> | undefined;
   readonly onApplied?: (() => void) | undefined;
 }
 
@@ -144,6 +147,12 @@ export class Proposals<Result> {
       this.accepted.delete(index);
       fail(proposal, lostLeadership(term));
     }
+  }
+
+  /** The batch that this node has proposed at a position. */
+  at({ term, index }: LogPosition): BatchProposal<Result> | undefined {
+    const accepted = this.accepted.get(index);
+    return accepted?.term === term && accepted.proposal.type === 'batch' ? accepted.proposal : undefined;
   }
 
   /** Removes the proposal at an applied position. Rejects one of another term at the same index. */

@@ -32,7 +32,7 @@ export interface Tip<Command, Result, Batch> {
 
 export interface Tried<Result, Batch> extends Pick<
   BatchProposal<Result>,
-  'outcomes' | 'onApplied'
+  'outcomes' | 'unpacked' | 'onApplied'
 > {
   /** What to log. Null: no command is left, and there is no batch for that. */
   readonly batch: Batch | null;
@@ -157,7 +157,7 @@ export class Trial<Command, Result, Batch> {
 
   private propose(item: Item<Command, Result, Batch>, end: NonNullable<typeof this.end>): void {
     const { tip, position, follows } = end;
-    const { batch, verdicts, outcomes, onApplied } = tip.run(item, position);
+    const { batch, verdicts, outcomes, unpacked, onApplied } = tip.run(item, position);
     if (batch === null) {
       this.reset();
       return item.pending.forEach((request, at) =>
@@ -170,7 +170,7 @@ export class Trial<Command, Result, Batch> {
     );
     if (verdicts.size > 0) pending = pending.filter((_, at) => !verdicts.has(at));
     const isKept = this.kept.length < maxKeptEntries && this.kept.push(position.index) > 0;
-    const proposal = { pending, unlogged, outcomes: isKept ? outcomes : undefined, onApplied };
+    const proposal = { pending, unlogged, onApplied, ...(isKept && { outcomes, unpacked }) };
     const number = this.proposer.nextNumber();
     this.end = { tip, position: { ...position, index: position.index + 1 }, follows: number };
     this.send(

@@ -41,6 +41,8 @@ export function observedMachineOf<State, Command, Result, Batch, Data>(
       const digest = initialDigest !== undefined && { initialDigest };
       return settings.isFrozen ? { type: 'trialsBegun', ...digest } : null;
     },
+    onState: (state) => checked.freezeApplied(state),
+    showsCommands: () => events.isObserved,
     onEnd: () => void checked.replay.close(),
     isBatchFull: () => events.count >= maxWaitingEvents && !checked.replay.isPending,
     load: (data) => {

@@ -3,13 +3,13 @@ import { runInThisContext } from 'node:vm';
 import { map, mergeWith, pipe, Subject, take, tap } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { clock, turnScheduler } from '../../adapters/clock/index.js';
-import { diagram } from '../../adapters/testing/index.js';
 import { memoryNetwork } from '../../adapters/network/memory-network.js';
 import type { StateMachineOptions } from '../../adapters/state-machine/state-machine.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
 import type { Action, Input, RaftConfig } from '../../lib/index.js';
 import { clusterOf, loop, raft } from '../../lib/index.js';
+import { marbles } from '../marbles.js';
 import { outcomeOf } from '../stepped-time.js';
 import { pass, withFakeTimers } from './group.js';
 
@@ -26,21 +26,21 @@ const sums = {
 
 it(
   'a failure waits for the entries before it, because its cause may still be lost',
-  diagram(({ hot, expectObservable }) => {
+  marbles((m) => {
     const { adapter, dispatch$, applied$ } = stateMachine({ ...sums, initialState: 5 });
     const { recovered, storage } = memoryStore(undefined, { writeMs: () => 4 });
     const timing = clock({ electionTimeoutMs: { minimum: 100, jitter: 1 } });
     const adapters = { clock: timing, storage, network: memoryNetwork().node('a') };
     const core = raft({ id: 'a', initialVoters: ['a'], ...recovered });
     const running = loop(core, { ...adapters, stateMachine: adapter } as never).subscribe();
-    hot('2s x').subscribe(() => running.unsubscribe());
+    m.hot('2s x').subscribe(() => running.unsubscribe());
     const outcome$ = new Subject<string>();
-    hot('1s ab').subscribe(() =>
+    m.hot('1s ab').subscribe(() =>
       dispatch$(-5).subscribe({ next: () => outcome$.next('r'), error: () => outcome$.next('f') }),
     );
     const reported$ = applied$.pipe(map((event) => ('error' in event ? 'f' : 'r')));
-    expectObservable(outcome$).toBe('1s ----r---f');
-    expectObservable(reported$.pipe(take(3)), '1s ^').toBe('1s r---r---(f|)');
+    m.expect(outcome$).toBeObservable('1s ----r---f');
+    m.expect(reported$.pipe(take(3)), '1s ^').toBeObservable('1s r---r---(f|)');
   }),
 );
 

@@ -17,15 +17,18 @@ interface Count {
   passed: number;
 }
 
-interface Field {
-  readonly values: Map<unknown, Count>;
-  readonly fields: Map<string, Field>;
+class Field {
+  readonly values = new Map<unknown, Count>();
+  readonly fields = new Map<string, Field>();
+  /** The last value that needed no check, and the last fields in their order. They save lookups. */
+  known: unknown = this;
+  readonly inOrder: Field[] = [];
+
+  constructor(readonly key: string) {}
 }
 
-const newField = (): Field => ({ values: new Map(), fields: new Map() });
-
 export class Novelty {
-  private readonly root = newField();
+  private readonly root = new Field('');
   private fields = 0;
   private commands = 0;
   private novel: Count[] = [];
@@ -42,34 +45,47 @@ export class Novelty {
   }
 
   private visit(field: Field, value: unknown, depth: number): void {
-    const { values, fields } = field;
-    if (values.size < maxValues) {
-      const isText = typeof value === 'string' && value.length <= maxTextLength;
-      const isLiteral = isText || typeof value === 'boolean' || value === null;
-      const key = isLiteral || isSmall(value) ? value : typeof value;
-      let count = values.get(key);
-      if (count === undefined) values.set(key, (count = { passed: 0 }));
-      if (count.passed < checks) this.novel.push(count);
-    }
+    const kind = kindOf(value);
+    if (kind !== field.known && field.values.size < maxValues) this.count(field, kind);
     if (typeof value !== 'object' || value === null || depth === 0) return;
-    if (ArrayBuffer.isView(value)) return;
-    let left = maxValues;
     // The first item stands for a list, and is the type of a tuple.
-    for (const key in Array.isArray(value) ? firstItem : value) {
-      let inner = fields.get(key);
-      if (inner === undefined && fields.size < maxValues && this.fields < maxFields) {
-        fields.set(key, (inner = newField()));
+    if (Array.isArray(value)) return this.visitField(field, 0, '0', value[0], depth);
+    if (ArrayBuffer.isView(value)) return;
+    let at = 0;
+    for (const key in value) {
+      this.visitField(field, at, key, value[key as never], depth);
+      if ((at += 1) === maxValues) return;
+    }
+  }
+
+  private visitField(parent: Field, at: number, key: string, value: unknown, depth: number): void {
+    let field = parent.inOrder[at];
+    if (field?.key !== key) {
+      field = parent.fields.get(key);
+      if (field === undefined) {
+        if (parent.fields.size === maxValues || this.fields === maxFields) return;
+        parent.fields.set(key, (field = new Field(key)));
         this.fields += 1;
       }
-      if (inner !== undefined) this.visit(inner, value[key as never], depth - 1);
-      if ((left -= 1) === 0) return;
+      parent.inOrder[at] = field;
     }
+    this.visit(field, value, depth - 1);
+  }
+
+  private count(field: Field, kind: unknown): void {
+    let count = field.values.get(kind);
+    if (count === undefined) field.values.set(kind, (count = { passed: 0 }));
+    if (count.passed < checks) this.novel.push(count);
+    else field.known = kind;
   }
 }
 
-const firstItem = { 0: null };
+const [aNumber, aText, anObject, other] = [{}, {}, {}, {}];
 
-/** Such a number may be a member of an enum. */
-function isSmall(value: unknown): boolean {
-  return typeof value === 'number' && (value & 15) === value;
+/** A small number may be a member of an enum. */
+function kindOf(value: unknown): unknown {
+  if (typeof value === 'string') return value.length <= maxTextLength ? value : aText;
+  if (typeof value === 'number') return (value & 15) === value ? value : aNumber;
+  if (typeof value === 'object') return value === null ? null : anObject;
+  return typeof value === 'boolean' || value === undefined ? value : other;
 }
