@@ -17,7 +17,7 @@ import { currentScheduler } from '../clock/turn-scheduler.js';
 import { isPromise } from '../codec/realms.js';
 import { isRefusal } from '../codec/values.js';
 import { CommandFailed, OutcomeUnknown, endsNode, warnOfUnsavedState } from '../errors.js';
-import type { ForStateMachine } from '../storage/for-state-machine.js';
+import type { ForStateMachine } from '../codec/for-state-machine.js';
 import type { MeasuredBatch, StateMachineSettings } from './options.js';
 import { byteLength, requireOutcome } from './options.js';
 import type { Requests } from './requests.js';

@@ -6,11 +6,12 @@
 import type { StatusLink } from '../../lib/node.js';
 import type { LogPosition } from '../../lib/position.js';
 import { currentScheduler } from '../clock/turn-scheduler.js';
+import { differenceOf } from '../codec/difference.js';
 import { fingerprintOf } from '../codec/fingerprint.js';
 import { freeze, freezeState, isChangeInPlace } from '../codec/freeze.js';
 import { shownPosition } from '../codec/shown-position.js';
 import { CommandFailed, errorMessage, NotApplied, ReplayDiffers, Unrepeatable } from '../errors.js';
-import type { ForStateMachine } from '../storage/for-state-machine.js';
+import type { ForStateMachine } from '../codec/for-state-machine.js';
 import { CommandCheck } from './checks/command-check.js';
 import { ReplayCheck } from './checks/replay-check.js';
 import type { CommandPosition, StateMachineSettings } from './options.js';
@@ -164,8 +165,12 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
           this.onFailed({ term, index, offset: offset++ }, all[each] as Command, error.cause);
         }
       };
-      const passed = all.filter((_, each) => !verdicts.has(each));
-      return { batch: this.settings.pack(passed), verdicts, outcomes, onApplied };
+      const hasPassed = (_: Command, each: number): boolean => !verdicts.has(each);
+      const rest = this.settings.pack(given.filter(hasPassed));
+      if (differenceOf(all.filter(hasPassed), [...this.settings.unpack(rest)]) !== null) {
+        throw new TypeError('they come back changed once a failed one is left out');
+      }
+      return { batch: rest, verdicts, outcomes, onApplied };
     } catch (cause) {
       const error = new NotApplied(`the commands can't be packed: ${errorMessage(cause)}`, {
         cause,

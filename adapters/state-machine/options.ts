@@ -5,7 +5,7 @@ import type { LogEntries } from '../../lib/entries.js';
 import type { StateMachineInput } from '../../lib/input.js';
 import type { StatusLink } from '../../lib/node.js';
 import type { LogIndex, LogPosition } from '../../lib/position.js';
-import type { ForStateMachine } from '../storage/for-state-machine.js';
+import type { ForStateMachine } from '../codec/for-state-machine.js';
 import { isBareState } from './outcome.js';
 import type { Tip } from './trial.js';
 

@@ -165,9 +165,11 @@ export class Trial<Command, Result, Batch> {
       );
     }
     let { pending } = item;
-    const unlogged = [...verdicts].map(
-      ([at, verdict]) => [pending[at] as PendingRequest<Result>, verdict] as const,
-    );
+    // A command that `pack` has added has no request.
+    const unlogged = [...verdicts].flatMap(([at, verdict]) => {
+      const request = item.pending[at];
+      return request === undefined ? [] : [[request, verdict] as const];
+    });
     if (verdicts.size > 0) pending = pending.filter((_, at) => !verdicts.has(at));
     const isKept = this.kept.length < maxKeptEntries && this.kept.push(position.index) > 0;
     const proposal = { pending, unlogged, onApplied, ...(isKept && { outcomes, unpacked }) };

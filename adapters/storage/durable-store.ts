@@ -42,8 +42,8 @@ import {
   snapshotKey,
   triedKey,
 } from './records.js';
-import type { ReplayMarks } from './replay-marks.js';
-import { marksOfUnmarkedLog } from './replay-marks.js';
+import type { ReplayMarks } from '../codec/replay-marks.js';
+import { marksOfUnmarkedLog } from '../codec/replay-marks.js';
 import { copyOfBytes } from './snapshot-encoding.js';
 import type { Store } from './store.js';
 import { generationsPerEntry, StoreError } from './store.js';

@@ -16,7 +16,7 @@ import { currentScheduler } from '../../clock/turn-scheduler.js';
 import { Fingerprint, fingerprintOf, mix } from '../../codec/fingerprint.js';
 import { errorMessage, ReducerVersionError, ReplayDiffers, StateDiffers } from '../../errors.js';
 import type { ApplyCheck, CommandPosition } from '../options.js';
-import type { Mark, ReplayMarks, ReplayMarkStore } from '../../storage/replay-marks.js';
+import type { Mark, ReplayMarks, ReplayMarkStore } from '../../codec/replay-marks.js';
 
 /** The pause after marking a state keeps that work near a hundredth of a core. */
 const pause = { minimumMs: 100, workPerMs: 50 };

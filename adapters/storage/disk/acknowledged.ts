@@ -15,7 +15,7 @@ import { join } from 'node:path';
 import type { LogIndex, NodeId, Term } from '../../../lib/position.js';
 import { crc32 } from '../../codec/checksum.js';
 import { numberBytes, readNumber } from '../records.js';
-import type { ReplayMarks } from '../replay-marks.js';
+import type { ReplayMarks } from '../../codec/replay-marks.js';
 import { fileMode, writeWhole } from './folder.js';
 
 const fileName = 'acknowledged';

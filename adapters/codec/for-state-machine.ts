@@ -1,6 +1,6 @@
 /** Lets a store reach the `stateMachine` of its node, whatever operators are around either. */
 import type { Recovered } from '../../lib/config.js';
-import type { Codec } from '../codec/values.js';
+import type { Codec } from './values.js';
 import type { ReplayMarkStore } from './replay-marks.js';
 
 export interface ForStateMachine {
