@@ -1,5 +1,5 @@
 /** The reducer on the state at the end of the leader's log, for the trial of new commands. */
-import { isChangeInPlace, isStateRefusal } from '../codec/freeze.js';
+import { freezeState, isChangeInPlace, isStateRefusal } from '../codec/freeze.js';
 import { fingerprintOf } from '../codec/fingerprint.js';
 import { errorMessage, NotApplied, ReducerVersionError, Unrepeatable } from '../errors.js';
 import type { Applied, MachineFork } from '../replica/machine.js';
@@ -13,6 +13,9 @@ export type Reduce<Command> = (
   state: unknown,
   command: Command,
 ) => { readonly state: unknown; readonly result: unknown };
+
+/** Freezes the state after a command. It throws to refuse that state. */
+export type Accept = (state: unknown, before: unknown) => unknown;
 
 export type Outcome<Command> = { readonly command: Command } & (
   | { state: unknown; readonly result: unknown; readonly applied: Applied }
@@ -34,7 +37,7 @@ interface Original<Command, Result> extends Place<Command, Result> {
     place: Place<Command, Result>,
     command: Command,
     at: CommandPosition,
-    isTried: boolean,
+    accept: Accept,
     around: (reduce: Reduce<Command>) => ReturnType<Reduce<Command>>,
   ): Outcome<Command>;
 }
@@ -55,7 +58,7 @@ export class ReducerFork<Command, Result> implements MachineFork {
   apply(bytes: Uint8Array, at: CommandPosition): Applied {
     const { original, versions } = this;
     const command = original.decode(bytes);
-    const outcome = original.evaluate(this, command, at, true, (reduce) =>
+    const outcome = original.evaluate(this, command, at, freezeState, (reduce) =>
       original.check.run(reduce, versions.state, command, () => original.decode(bytes)),
     );
     original.format.wanted = Math.max(original.format.wanted, this.format.wanted);

@@ -256,8 +256,10 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
 
   private applyBatch(batch: Batch, position: LogPosition): void {
     // Unpack first: if that throws after the requests were removed, their promises never settle.
-    const tried = this.requests.proposals.at(position)?.unpacked as MeasuredBatch<Command> | undefined;
-    const measured = tried && !this.settings.showsCommands?.() ? tried : this.settings.unpackMeasured?.(batch);
+    const tried = this.requests.proposals.at(position)?.unpacked as
+      MeasuredBatch<Command> | undefined;
+    const measured =
+      tried && !this.settings.showsCommands?.() ? tried : this.settings.unpackMeasured?.(batch);
     const commands = measured?.commands ?? [...this.settings.unpack(batch)];
     const proposal = this.requests.proposals.take(position);
     const {

@@ -137,7 +137,8 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
       const commands = unpacked?.commands ?? this.settings.unpack(batch);
       const spares: (Command | undefined)[][] = [];
       let [at, runs] = [0, 0];
-      const copy = (): Command => (spares[runs++] ??= [...this.settings.unpack(batch)])[at] as Command;
+      const copy = (): Command =>
+        (spares[runs++] ??= [...this.settings.unpack(batch)])[at] as Command;
       for (; at < commands.length; at += 1, runs = 0) {
         try {
           const { state, result } = this.check.run(
@@ -156,7 +157,8 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
       }
       // Nothing sees the states within an entry, and each may be a large copy.
       for (const outcome of outcomes) outcome.state = tip.state;
-      if (verdicts.size === 0) return { batch, verdicts, outcomes, unpacked: { commands, bytes: unpacked?.bytes } };
+      if (verdicts.size === 0)
+        return { batch, verdicts, outcomes, unpacked: { commands, bytes: unpacked?.bytes } };
       const all = this.settings.unpack(batch);
       const onApplied = (): void => {
         let offset = outcomes.length;

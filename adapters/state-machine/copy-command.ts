@@ -38,7 +38,11 @@ export interface CopiedCommand<T> {
  * they are, and make `isComplete` false. `structuredClone` would strip their classes, and throws
  * for the proxies of Vue. A command of more than `maxBytes` may be returned as it is.
  */
-export function copyCommand<T>(command: T, maxBytes = Infinity, validates = true): CopiedCommand<T> {
+export function copyCommand<T>(
+  command: T,
+  maxBytes = Infinity,
+  validates = true,
+): CopiedCommand<T> {
   const pass = new CopyPass(maxBytes);
   pass.isPlain = validates;
   try {

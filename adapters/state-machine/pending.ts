@@ -152,7 +152,9 @@ export class Proposals<Result> {
   /** The batch that this node has proposed at a position. */
   at({ term, index }: LogPosition): BatchProposal<Result> | undefined {
     const accepted = this.accepted.get(index);
-    return accepted?.term === term && accepted.proposal.type === 'batch' ? accepted.proposal : undefined;
+    return accepted?.term === term && accepted.proposal.type === 'batch'
+      ? accepted.proposal
+      : undefined;
   }
 
   /** Removes the proposal at an applied position. Rejects one of another term at the same index. */

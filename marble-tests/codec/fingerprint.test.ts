@@ -13,7 +13,7 @@ const values: unknown[] = [
 ];
 
 it('different values have different fingerprints', () => {
-  expect(new Set(values.map(fingerprintOf)).size).toBe(values.length);
+  expect(new Set(values.map((value) => fingerprintOf(value))).size).toBe(values.length);
 });
 
 it('stored fingerprints stay valid', () => {

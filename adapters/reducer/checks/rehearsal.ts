@@ -148,8 +148,10 @@ class Comparison {
 
 /** The encoded result, or what the reducer threw. */
 function outcomeOf(state: ReplicatedState, { item, at }: Step): string {
+  // The leader has tried the command with another reducer.
+  const untried = 'command' in item ? { requestId: item.requestId, command: item.command } : item;
   try {
-    return Buffer.from(state.apply(item, at)).toString('latin1');
+    return Buffer.from(state.apply(untried, at)).toString('latin1');
   } catch (error) {
     if (error instanceof ReducerVersionError) throw error;
     return `threw ${errorMessage(error)}`;
