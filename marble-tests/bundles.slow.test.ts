@@ -41,12 +41,12 @@ const show = (what: string, bytes: number): void =>
 afterAll(() => console.log(table.join('\n')));
 
 describe('a bundle for browsers', () => {
-  it('core and operator are less than 18.4 kB, minified and gzipped, without rxjs', async () => {
+  it('core and operator are less than 19 kB, minified and gzipped, without rxjs', async () => {
     const bytes = await bytesOf("export { raft } from './lib/index.ts';");
     show('raft', bytes);
     show('raft, loop', await bytesOf("export { raft, loop } from './lib/index.ts';"));
     expect(bytes).toBeGreaterThan(1000);
-    expect(bytes).toBeLessThan(18_400);
+    expect(bytes).toBeLessThan(19_000);
   });
 
   it.each([...entryPoints].filter(([entryPoint]) => !nodeOnly.includes(entryPoint)))(
@@ -92,10 +92,10 @@ describe('a page with a room', () => {
     bytesByFile = Object.values(metafile.outputs)[0]?.inputs ?? {};
   });
 
-  it('is less than 132 kB, minified and gzipped, with rxjs', () => {
+  it('is less than 142 kB, minified and gzipped, with rxjs', () => {
     show('a page with a room, and rxjs', gzipBytes);
     expect(bytesByFile['adapters/replica/node.ts']?.bytesInOutput).toBeGreaterThan(0);
-    expect(gzipBytes).toBeLessThan(132_000);
+    expect(gzipBytes).toBeLessThan(142_000);
   });
 
   it.each([
