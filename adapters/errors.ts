@@ -176,7 +176,8 @@ export class StateDiffers extends Error {
       fault === undefined
         ? `the other nodes have another state at log entry ${index}: the reducer is not ` +
             'deterministic, or this node ran another program. To get their state, run ' +
-            '"rxraft resync --data FOLDER", and start it again'
+            '"rxraft resync --data FOLDER", and start it again. In a room or a customReplica, ' +
+            'give it an empty store instead'
         : `at log entry ${index}, ${fault}. No data is lost: start this node with the reducer ` +
             'and the initialState of that leader. If it has them, the reducer is not deterministic',
     );
@@ -206,7 +207,7 @@ export class ReplayDiffers extends Error {
     suspicion?: string,
     remedy = 'Start the program with the old reducer and initialState, or give the new ones the ' +
       'next version, and keep the old ones in previous. If the reducer is not deterministic, or ' +
-      'you want the new state, set allowReplayDifferences: true',
+      'you want the new state, set allowReplayDifferences: true until the next snapshot',
   ) {
     super(
       `the reducer does not repeat the ${part} that it had before the restart, up to log entry ` +
@@ -249,16 +250,6 @@ export class ReducerVersionError extends Error {
   /** @internal */
   static override [Symbol.hasInstance](value: unknown): boolean {
     return isInstance(value, this);
-  }
-}
-
-/** Another try would be refused too, on any leader. */
-export class Unrepeatable extends NotApplied {
-  constructor(difference: string) {
-    super(
-      `the reducer ${difference} when it runs this command again, so the nodes would differ. ` +
-        'Put times, random values and new ids into the command',
-    );
   }
 }
 

@@ -68,7 +68,6 @@ export function onAppendEntriesCall<C, S>(state: State<C, S>, call: AppendEntrie
     state.drop(call.from, 'contradiction');
     return;
   }
-  followTried(state, call);
   followLeader(state, call.from, call.term);
   state.leaderRound = Math.max(state.leaderRound, call.round);
   const startsOver = refusesLeader(state, call);
@@ -78,6 +77,7 @@ export function onAppendEntriesCall<C, S>(state: State<C, S>, call: AppendEntrie
     if (!older) state.refusalDue = { round: call.round, prevPosition };
     return;
   }
+  followTried(state, call);
   if (conflict <= lastIndex(entries)) appendNewEntries(state, entries, conflict - 1);
   // The call confirms the log only up to its own last entry, so commit no further (Figure 2).
   // Entries after it in the log may be of another leader.

@@ -79,14 +79,14 @@ export class Fingerprint {
 }
 
 /**
- * Hashes a value, or its first `parts`, in one step. Compare it only with other results of this
- * function.
+ * Hashes a value in one step, or returns 0 if it has `parts` or more. Compare it only with other
+ * results of this function.
  */
 export function fingerprintOf(value: unknown, parts = Infinity): number {
   if (typeof value !== 'object') return hashLeaf(value);
   const fingerprint = new Fingerprint(value);
   fingerprint.advance(parts);
-  return fingerprint.value;
+  return fingerprint.work < parts ? fingerprint.value : 0;
 }
 
 /** Combines two 32-bit numbers, with the finalizer of MurmurHash3. */

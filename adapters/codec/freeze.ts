@@ -28,11 +28,20 @@ export function freezeState<T>(state: T, previous?: unknown): T {
 }
 
 /** What V8, SpiderMonkey and JavaScriptCore throw for a frozen object, and `freeze` for a Map. */
-const frozenText = /read.?only|not extensible|define (array|prop)|delete prop|be deleted|in place/;
+const frozenTexts = [
+  /^Cannot (assign to read only|delete|redefine) property:? /,
+  /^Cannot (add|define) property .*, object is not extensible$/s,
+  /^(".*"|\d+) is read-only$|^property .* is non-configurable and can't be deleted$/s,
+  /^can't define (array index property past the end|property .* is not extensible$)/s,
+  /^(Attempted to assign to readonly|Unable to delete) property\.$/,
+  /^Attempting to define property on object that is not extensible\.$/,
+  /^a state can't be changed in place/,
+];
 
 /** Whether this is the error for an attempt to change a frozen value. */
 export function isChangeInPlace(error: unknown): boolean {
-  return !isStateRefusal(error) && frozenText.test(textOfTypeError(error));
+  const text = textOfTypeError(error);
+  return frozenTexts.some((pattern) => pattern.test(text));
 }
 
 const refusalText = "a state can't have ";

@@ -125,12 +125,8 @@ export function noteNewBatch(batch: unknown, note: NewBatch): void {
  */
 export function encodeBatch<C>(codec: Codec<C>, batch: C): Uint8Array {
   const bytes = encodeApart(codec, batch);
-  const note = isObject(batch)
-    ? NotedBatch.get(batch)
-    : (newTexts.get(batch) ?? olderTexts.get(batch));
-  if (!note || (note.isPlain && isTrustedCodec(codec)) || note.checkedBy.includes(codec)) {
-    return bytes;
-  }
+  const note = uncheckedNote(codec, batch);
+  if (note === null) return bytes;
   let change: string | null;
   try {
     change = changeOfBatch(batch, decodeApart(codec, bytes), note.unpack as Unpack<C>);
@@ -145,6 +141,15 @@ export function encodeBatch<C>(codec: Codec<C>, batch: C): Uint8Array {
   }
   noteNewBatch(batch, { ...note, checkedBy: [...note.checkedBy, codec] });
   return bytes;
+}
+
+/** Null: the batch needs no check with this codec, so any encoder will do. */
+export function uncheckedNote<C>(codec: Codec<C>, batch: C): NewBatch | null {
+  const note = isObject(batch)
+    ? NotedBatch.get(batch)
+    : (newTexts.get(batch) ?? olderTexts.get(batch));
+  if (!note || (note.isPlain && isTrustedCodec(codec))) return null;
+  return note.checkedBy.includes(codec) ? null : note;
 }
 
 function isObject(value: unknown): value is object {

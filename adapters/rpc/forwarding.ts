@@ -29,7 +29,8 @@ import {
   OutcomeUnknown,
   Overloaded,
 } from '../state-machine/state-machine.js';
-import { errorMessage, StateFull, Unrepeatable } from '../errors.js';
+import { errorMessage, StateFull } from '../errors.js';
+import { Unrepeatable } from '../state-machine/checks/unrepeatable.js';
 import type { Identity } from './identity.js';
 import type { Connection } from './connection.js';
 import type { Failure, Protocol, Typed } from './protocol.js';

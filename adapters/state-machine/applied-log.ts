@@ -237,7 +237,6 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
   }
 
   private publish(hasChanged: boolean): void {
-    this.settings.onState?.(this.state);
     this.settings.check?.onApplied(this.applied.index);
     this.hasHiddenChange ||= hasChanged;
     if (this.settings.isHidden?.() !== true) {

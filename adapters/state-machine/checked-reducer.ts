@@ -10,7 +10,8 @@ import { differenceOf } from '../codec/difference.js';
 import { fingerprintOf } from '../codec/fingerprint.js';
 import { freeze, freezeState, isChangeInPlace } from '../codec/freeze.js';
 import { shownPosition } from '../codec/shown-position.js';
-import { CommandFailed, errorMessage, NotApplied, ReplayDiffers, Unrepeatable } from '../errors.js';
+import { CommandFailed, errorMessage, NotApplied, ReplayDiffers } from '../errors.js';
+import { Unrepeatable } from './checks/unrepeatable.js';
 import type { ForStateMachine } from '../codec/for-state-machine.js';
 import { CommandCheck } from './checks/command-check.js';
 import { ReplayCheck } from './checks/replay-check.js';
@@ -24,7 +25,7 @@ interface Outcome<State, Result> {
   readonly result: Result;
 }
 
-/** A result may be the whole state, so the replay check hashes only this many of its parts. */
+/** A result may be the whole state, so the replay check compares only those with fewer parts. */
 const resultParts = 64;
 
 const remedy =
@@ -34,8 +35,6 @@ const remedy =
 export class CheckedReducer<State, Command, Result, Batch, Data> {
   readonly replay: ReplayCheck;
   private readonly check = new CommandCheck();
-  /** The last frozen state, while later ones are not frozen yet. */
-  private frozen: { readonly state: State } | null = null;
   private link: StatusLink | null = null;
   private applied: () => State = () => this.settings.initialState;
 
@@ -52,19 +51,13 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
     });
   }
 
-  /** Returns the digest of the initial state, unless that may have parts of this node alone. */
+  /** Returns the digest of the initial state. */
   open(link: StatusLink, applied: () => State): number | undefined {
-    const { isFrozen, allowReplayDifferences, initialState } = this.settings;
+    const { allowReplayDifferences, initialState } = this.settings;
     this.link = link;
     this.applied = applied;
     this.replay.open((link.store as ForStateMachine | undefined)?.marks, currentScheduler());
-    return isFrozen && !allowReplayDifferences ? fingerprintOf(initialState) >>> 0 : undefined;
-  }
-
-  /** Call it before anything sees the applied state. */
-  freezeApplied(state: State): void {
-    if (this.frozen !== null) freeze(state, this.frozen.state);
-    this.frozen = null;
+    return allowReplayDifferences ? undefined : fingerprintOf(initialState) >>> 0;
   }
 
   /** Applies a committed command. Throws what the reducer throws, or what must end the node. */
@@ -82,24 +75,21 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
   private run(state: State, command: Command, at: CommandPosition): Outcome<State, Result> {
     const { isFrozen, allowReplayDifferences, copy } = this.settings;
     const isTried = at.term > (this.link?.node?.triedAfter ?? Infinity);
-    // A tried command changes nothing in place, so one pass freezes the outcome of many.
-    if (isFrozen && isTried) this.frozen ??= { state };
-    else this.freezeApplied(state);
     try {
       if (isFrozen && !isTried && this.link !== null) {
         const reduce = (from: State, each: Command): unknown => this.reduce(from, each, at);
         this.check.requireUnchanged(reduce, state, command, () => copy?.(command) ?? command);
       }
       const outcome = this.reduce(state, command, at);
-      if (isFrozen && !isTried) freeze(outcome.state, state);
+      if (isFrozen) freeze(outcome.state, state);
       return outcome;
     } catch (cause) {
       const failure = errorMessage(cause);
       // An older release did not freeze the state, so there the command has had its effect.
       if (isFrozen && !isTried && isChangeInPlace(cause) && !allowReplayDifferences) {
         const advice =
-          'Make the reducer return a changed copy, or give stateMachine a save and a load that ' +
-          'copy the state';
+          'Make the reducer return a changed copy. Or give stateMachine a save and a load that ' +
+          'copy the state, which turns off the trial of commands';
         throw new ReplayDiffers(at.index, 'results', `a command fails now (${failure})`, advice);
       }
       if (isTried) this.replay.onOwnFailure(at.index, cause);
@@ -125,8 +115,11 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
   private try(
     tip: { state: State },
     { batch, commands: given }: PackedCommands<Command, Batch>,
-    { term, index }: LogPosition,
+    position: LogPosition,
+    isRepacked = false,
   ): Tried<Result, Batch> {
+    const { term, index } = position;
+    const before = tip.state;
     const outcomes: Outcome<State, Result>[] = [];
     const verdicts = new Map<number, Verdict<Result>>();
     const reduce = (state: State, command: Command): Outcome<State, Result> =>
@@ -168,8 +161,13 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
         }
       };
       const hasPassed = (_: Command, each: number): boolean => !verdicts.has(each);
-      const rest = this.settings.pack(given.filter(hasPassed));
+      const passed = { commands: given.filter(hasPassed) };
+      const rest = this.settings.pack(passed.commands);
       if (differenceOf(all.filter(hasPassed), [...this.settings.unpack(rest)]) !== null) {
+        // As with a `pack` that appends the time.
+        tip.state = before;
+        const again = isRepacked ? null : this.try(tip, { ...passed, batch: rest }, position, true);
+        if (again?.verdicts.size === 0) return { ...again, verdicts, onApplied };
         throw new TypeError('they come back changed once a failed one is left out');
       }
       return { batch: rest, verdicts, outcomes, onApplied };

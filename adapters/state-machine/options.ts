@@ -245,11 +245,9 @@ export interface StateMachineSettings<State, Command, Result, Batch, Data> {
   /** Begins a trial at the applied state. Absent: commands are logged without one. */
   readonly beginTrial?: () => Tip<Command, Result, Batch>;
   /** Called once, before the first entry is applied. The core gets the input that it returns. */
-  readonly onLink?: (link: StatusLink, state: () => State) => StateMachineInput<Batch, Data> | null;
+  readonly onLink?: (link: StatusLink, state: () => State) => StateMachineInput<Batch, Data>;
   /** Called once, before `onLink`, if the node has a store of rxraft. */
   readonly onStore?: (store: ForStateMachine) => void;
-  /** Called with each state before anything else sees it. */
-  readonly onState?: (state: State) => void;
   /** True if a command that this node has tried must still be unpacked, for `applied$`. */
   readonly showsCommands?: () => boolean;
   readonly onEnd?: () => void;

@@ -160,6 +160,8 @@ export class Trial<Command, Result, Batch> {
     const { batch, verdicts, outcomes, unpacked, onApplied } = tip.run(item, position);
     if (batch === null) {
       this.reset();
+      // No entry will carry the verdicts, so they must not depend on one that may be lost.
+      if (follows !== undefined) return void this.refused.push(item);
       return item.pending.forEach((request, at) =>
         request.settle(verdicts.get(at) as Verdict<Result>),
       );

@@ -38,10 +38,8 @@ export function observedMachineOf<State, Command, Result, Batch, Data>(
     ...(settings.isFrozen && { beginTrial: () => checked.tip() }),
     onLink: (link, state) => {
       const initialDigest = checked.open(link, state);
-      const digest = initialDigest !== undefined && { initialDigest };
-      return settings.isFrozen ? { type: 'trialsBegun', ...digest } : null;
+      return { type: 'trialsBegun', ...(initialDigest !== undefined && { initialDigest }) };
     },
-    onState: (state) => checked.freezeApplied(state),
     showsCommands: () => events.isObserved,
     onEnd: () => void checked.replay.close(),
     isBatchFull: () => events.count >= maxWaitingEvents && !checked.replay.isPending,

@@ -23,6 +23,8 @@ import { composable } from './parts.js';
 const { newPlace } = await composable();
 
 type Batch = readonly string[];
+/** The leader checks that a codec of the user gives back what it got. */
+const check = ['encode', 'decode'];
 const ids = ['a', 'b', 'c'];
 const common = { cluster: 'c', snapshots: valueCodec<string>() };
 
@@ -48,8 +50,12 @@ const networks = {
 
 describe.concurrent.each(Object.entries(networks))('diskStore and %s', (_, newNetwork) => {
   it.concurrent.for([
-    { codecs: 'one codec', leader: ['encode'], follower: ['decode'] },
-    { codecs: 'two codecs', leader: ['encode', 'encode'], follower: ['decode', 'encode'] },
+    { codecs: 'one codec', leader: [...check, 'encode'], follower: ['decode'] },
+    {
+      codecs: 'two codecs',
+      leader: [...check, ...check, 'encode'],
+      follower: ['decode', 'encode'],
+    },
   ])('with $codecs: $leader on the leader, $follower on a follower', async (row, context) => {
     const { expect, onTestFinished } = context;
     const connect = await newNetwork(context);

@@ -264,7 +264,7 @@ describe('a client', () => {
     expect(await first).toBeInstanceOf(OutcomeUnknown);
     await expect(dispatch('x'.repeat(16 << 20))).rejects.toThrow('the limit is');
     await expect(dispatch('x', { requestId: '' })).rejects.toThrow('a request id is');
-    await expect(dispatch((() => 1) as never)).rejects.toThrow("can't be encoded");
+    await expect(dispatch((() => 1) as never)).rejects.toThrow('is a function');
     expect(() => startNode({}, [])).toThrow('no urls');
     await expect(startNode({ cluster: 'y', timeoutMs: 1500 }).dispatch('x')).rejects.toThrow(
       NotApplied,

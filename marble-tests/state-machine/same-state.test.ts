@@ -207,14 +207,45 @@ describe.each(levels)('on %s', (level) => {
     ['a field', '"use strict"; state.cents -= 30'],
     ['a field outside of strict mode', 'state.cents -= 30'],
     ['bytes', 'state.bits[0] ^= 1'],
+    ['bytes in a Map', 'state.files.get("a").bits[0] += 1'],
+    ['a field, and catches the error', '"use strict"; try { state.files.get("a").n = 1 } catch {}'],
   ])('a reducer that changes %s in place fails, and leaves the state', async (_, change) => {
     const code = `(state) => { ${change}; return { state, result: null }; }`;
-    const initial = () => ({ cents: 100, bits: new Uint8Array(1) });
+    const file = () => ({ n: 0, bits: new Uint8Array(1) });
+    const initial = () => ({ ...file(), cents: 100, files: new Map([['a', file()]]) });
     const reducer = runInThisContext(code) as Program<unknown, null>['reducer'];
     const group = new Group(level, { reducer, initialState: initial() });
     const failed = { outcome: 'failed', message: expect.stringContaining('in place') as string };
     expect(await group.send(null, null, null, null, null)).toMatchObject(Array(5).fill(failed));
     expect(group.states).toEqual(ids.map(initial));
+  });
+
+  it('no check repeats a change of bytes in a state that is too large to copy', async () => {
+    const files = () => Array.from({ length: 3000 }, () => new Uint8Array(1));
+    const reducer = (state: Uint8Array[]) => ({
+      state,
+      result: state[0]?.set([Number(state[0][0]) + 1]),
+    });
+    const own = Object.fromEntries(ids.map((id) => [id, { initialState: files() }]));
+    const group = new Group<Uint8Array[], null>(level, { reducer, initialState: [] }, own);
+    await group.send(null);
+    expect(ids.map((id) => group.of(id).shown.at(-1)?.[0]?.[0])).toEqual([1, 1, 1]);
+  });
+
+  it('a caught change in place has no effect on a node that applies many entries at once', async () => {
+    const reducer = (rows: { cents: number }[], isNew: boolean) => {
+      if (!isNew) Reflect.set(rows.at(-1) ?? {}, 'cents', 30);
+      return { state: isNew ? [...rows, { cents: 0 }] : rows, result: null };
+    };
+    const initialState = Array.from({ length: 3000 }, () => ({ cents: 0 }));
+    const group = new Group(level, { reducer, initialState });
+    await group.send(true);
+    await group.stop('c');
+    await group.send(true, false);
+    await group.restart('c');
+    expect(ids.map((id) => group.of(id).shown.at(-1)?.at(-1))).toEqual(
+      ids.map(() => ({ cents: 0 })),
+    );
   });
 
   it('after its first checks, the leader runs a command once', async () => {
@@ -231,4 +262,21 @@ describe.each(levels)('on %s', (level) => {
     const ones = new Array<number>(300).fill(1);
     expect(await group.send(...ones)).toEqual(ones.map((_, at) => at + 1));
   });
+});
+
+it('on loop, a node that gets a snapshot may have another initialState', async () => {
+  const group = new Group('loop', { ...newer, snapshotEvery: { entries: 8 } });
+  await group.leader();
+  await pass(200);
+  await group.stop('c');
+  for (let count = 0; count < 12; count += 1) await group.send(1);
+  await group.restart('c', { initialState: 50 });
+  expect(group.states).toEqual([12, 12, 12]);
+});
+
+it('on loop, a node with its own save and load ends at another initialState', async () => {
+  const copying = { ...newer, save: String, load: Number };
+  const group = new Group('loop', copying, { c: { initialState: 1 } });
+  await group.send(5);
+  expect(group.states).toEqual([5, 5, 'ConfigError']);
 });

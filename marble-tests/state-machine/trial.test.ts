@@ -117,6 +117,64 @@ describe('with fake timers', () => {
     expect(await all([send(-1), send(2)])).toEqual(['CommandFailed', '2 at 3.0']);
   });
 
+  it('with such a pack, a failure still waits for the entries before it', async () => {
+    const pack = ([by]: readonly number[]) => (by as number).toFixed() as never;
+    const { send, disk } = await start({
+      initialState: 5,
+      pack,
+      unpack: (text: string) => [Number(text)],
+    });
+    disk.hold();
+    const settled = vi.fn();
+    const outcomes = [send(-5), send(-1).finally(settled)];
+    await pass(50);
+    expect(settled).not.toHaveBeenCalled();
+    disk.release();
+    expect(await all(outcomes)).toEqual(['0 at 3.0', 'CommandFailed']);
+  });
+
+  it('a pack that appends another command each time loses no command beside a failed one', async () => {
+    let packs = 0;
+    const pack = (list: readonly number[]) => JSON.stringify([...list, (packs += 1)]) as never;
+    const unpack = (text: string) => JSON.parse(text) as number[];
+    const { send, machine } = await start({
+      pack,
+      unpack,
+      trailerBytes: 8,
+      scheduler: turnScheduler,
+    });
+    expect(await all([send(-1), send(10)])).toEqual(['CommandFailed', '10 at 3.0']);
+    expect(machine.state).toBe(10 + packs);
+  });
+
+  it.each(['root cannot be deleted', 'it is read-only', 'no seats in place'])(
+    'an untried command may fail with the TypeError "%s"',
+    async (text) => {
+      const reducer = () => {
+        throw new TypeError(text);
+      };
+      const { propose, error, machine } = await start({ reducer });
+      propose(1);
+      await pass(50);
+      expect([error.mock.calls, machine.appliedIndex]).toEqual([[], 3]);
+    },
+  );
+
+  it('a large result may have its keys in another order after a restart', async () => {
+    const keys = Array.from({ length: 100 }, (_, at) => `key ${at}`);
+    const withKeys = (order: string[]) => ({
+      reducer: (state: number) => ({
+        state,
+        result: Object.fromEntries(order.map((key) => [key, 1])) as never,
+      }),
+    });
+    const first = await start(withKeys(keys));
+    await all([first.send(1)]);
+    first.running.unsubscribe();
+    const { error, machine } = await start(withKeys([...keys].reverse()), {}, first.disk);
+    expect([error.mock.calls, machine.appliedIndex]).toEqual([[], 4]);
+  });
+
   it('with its own save and load, a reducer may work in place, and runs once', async () => {
     const reducer = vi.fn((state: { sum: number }, by: number) => {
       return { state, result: (state.sum += by) };

@@ -6,6 +6,7 @@ import type { AppendEntriesCall, Message } from '../../../lib/message.js';
 import { trusted } from '../../codec/isolation.js';
 import { decodeMessage, messageCodec } from '../../codec/messages.js';
 import { recentBytes } from '../../codec/recent-bytes.js';
+import { encodeBatch, uncheckedNote } from '../../codec/round-trip.js';
 import type { Codec } from '../../codec/values.js';
 import { encodeForCopy } from '../../codec/values.js';
 
@@ -45,7 +46,7 @@ function encodeOneEntry<C>(call: AppendEntriesCall<C>, commands: Codec<C>): Uint
   const command = entries.commands?.length === 1 ? entries.commands[0] : undefined;
   if (command === undefined) return null;
   const head = withEmptyCommands.encode(call);
-  const bytes = encodeForCopy(commands, command);
+  const bytes = (uncheckedNote(commands, command) ? encodeBatch : encodeForCopy)(commands, command);
   // msgpackr also takes an ArrayBuffer from a codec that is written in JavaScript.
   if (!(bytes instanceof Uint8Array)) return null;
   // A byte string of MessagePack has its type, and its length in 1, 2 or 4 bytes.

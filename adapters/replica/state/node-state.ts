@@ -98,7 +98,6 @@ export function nodeState<S>(
   const log = stateMachineOf({
     ...settings,
     check: machine.replay,
-    onState: () => machine.onApplied?.(),
     ...(fork && { beginTrial: () => new ReplicaTip<Batch>(replicated, fork()) }),
   });
   // A loaded snapshot replaces the state here, so that state, index and recent commands match.

@@ -4,12 +4,18 @@
  * outcomes are compared, so a reducer may measure its own time.
  */
 import { differenceOf } from '../../codec/difference.js';
-import { errorMessage, Unrepeatable } from '../../errors.js';
+import { errorMessage } from '../../errors.js';
 import { Novelty } from './novelty.js';
 import { counting, hasSeenCalls, inOtherWorld } from './other-world.js';
 import { thaw } from './thaw.js';
+import { Unrepeatable } from './unrepeatable.js';
 
 type Reduce<State, Command, Outcome> = (state: State, command: Command) => Outcome;
+
+/** How much of the state a probe copies. An old log may begin at a large snapshot. */
+const topValues = 2000;
+const deepValues = 200_000;
+const deepProbes = 16;
 
 export class CommandCheck {
   private readonly all = new Novelty();
@@ -17,6 +23,7 @@ export class CommandCheck {
   private readonly suspect = new Novelty();
   /** A reducer that was caught once has each command checked. */
   private hasCaught = false;
+  private oldProbes = 0;
 
   /**
    * Returns what `reduce` returns, and throws what it throws. Also throws an Unrepeatable, or the
@@ -29,7 +36,7 @@ export class CommandCheck {
     copy: () => Command,
   ): Outcome {
     const isDue = this.all.isDue(command) || this.hasCaught;
-    const isSafe = isDue && this.probe(reduce, state, copy);
+    const isSafe = isDue && this.probe(reduce, state, copy, topValues);
     const outcome = counting(reduce, state, command);
     const isSuspect = hasSeenCalls() && (this.suspect.isDue(command) || this.hasCaught);
     const difference = isSafe || isSuspect ? compare(outcome, () => reduce(state, copy())) : null;
@@ -48,7 +55,7 @@ export class CommandCheck {
     copy: () => Command,
   ): void {
     if (!this.all.isDue(command)) return;
-    this.probe(reduce, state, copy);
+    this.probe(reduce, state, copy, (this.oldProbes += 1) <= deepProbes ? deepValues : topValues);
     this.all.onPassed();
   }
 
@@ -57,8 +64,9 @@ export class CommandCheck {
     reduce: Reduce<State, Command, unknown>,
     state: State,
     copy: () => Command,
+    maxValues: number,
   ): boolean {
-    const thawed = thaw(state);
+    const thawed = thaw(state, maxValues);
     if (thawed === null) return false;
     try {
       reduce(thawed.state, copy());
