@@ -83,8 +83,8 @@ export type StateMachineInput<C = unknown, S = unknown> =
       readonly trial?: Trial;
     }
   /**
-   * `stateMachine` says at its start that each proposal which it has tried has a `trial`. A follower
-   * ends if its leader has another digest of the initial state.
+   * `stateMachine` says at its start that each proposal which it has tried has a `trial`. A
+   * follower ends if its leader has another digest of the initial state.
    */
   | { readonly type: 'trialsBegun'; readonly initialDigest?: number }
   /** Change the members: `toJointConsensus`, `toDemoted`. Answered by `accepted` or `rejected`. */

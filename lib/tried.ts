@@ -67,8 +67,8 @@ export function triedFieldsOf({ after, initialDigest }: Tried): object | undefin
 }
 
 /**
- * Call it before a follower appends the entries of a call that fits its log. Throws a ConfigError if
- * the leader has another initial state, so that no command is acknowledged or applied.
+ * Call it before a follower appends the entries of a call that fits its log. Throws a ConfigError
+ * if the leader has another initial state, so that no command is acknowledged or applied.
  */
 export function followTried<C, S>(state: State<C, S>, call: AppendEntriesCall<C>): void {
   const { tried, log, id } = state;

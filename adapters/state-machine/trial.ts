@@ -135,7 +135,8 @@ export class Trial<Command, Result, Batch> {
     const item = this.queue[this.next];
     if (item === undefined || node === null) return false;
     if (this.end?.position.term !== node.currentTerm || node.role !== 'leader') this.reset();
-    if (node.role === 'leader' && (this.end ??= this.restart(node)) === null) return false;
+    if (node.role === 'leader') this.end ??= this.restart(node);
+    if (node.role === 'leader' && this.end === null) return false;
     Reflect.deleteProperty(this.queue, this.next++);
     if (this.next === this.queue.length) this.queue.length = this.next = 0;
     // The core gives the refusal of a node that does not lead.

@@ -15,6 +15,7 @@ type State = Pick<
   | 'replay'
   | 'file'
   | 'loader'
+  | 'fork'
   | 'trailer'
   | 'capacity'
 >;
@@ -30,6 +31,7 @@ export function stateOf(store: Store): State {
     replay: trustedReplay,
     file: store.file,
     loader: undefined,
+    fork: undefined,
     trailer: undefined,
     watchedState: undefined,
     capacity: {

@@ -70,6 +70,10 @@ export const parts = {
       ...shares(12).map((share) => `${fresh} RXRAFT_SHARE=${share} ${vitest(24, fiveNodes)}`),
     ],
   },
+  reducers: {
+    about: 'correct and faulty reducers, with restarts and snapshots',
+    jobs: [`${fresh} ${vitest(24, 'state-machine/faulty-reducers')}`],
+  },
   chaos: {
     about: 'real processes under random faults',
     jobs: [

@@ -209,7 +209,7 @@ describe('dispatch', () => {
     const { dispatch } = await cluster.leader();
     const invalid = { add: () => 1 } as unknown as Order;
     const bad: [Order, string | undefined, string][] = [
-      [invalid, undefined, "the command can't be encoded: a value can't be encoded: a function"],
+      [invalid, undefined, 'command.add is a function'],
       [{ add: 'x'.repeat(maxCommandBytes) }, undefined, `the limit is ${maxCommandBytes}`],
       [{ add: 'x' }, '', 'a request id is a text of 1 to 128 characters'],
       [{ add: 'x' }, 'i'.repeat(129), 'a request id is a text of 1 to 128 characters'],

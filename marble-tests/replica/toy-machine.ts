@@ -26,6 +26,7 @@ export function toyMachine(): Machine {
     loader: undefined,
     capacity: undefined,
     trailer: undefined,
+    fork: undefined,
     watchedState: undefined,
     validate: ({ length }) => (length > 10 ? 'at most 10 bytes' : null),
     queries: {

@@ -57,7 +57,7 @@ const schema = z.object({ type: z.enum(['pay', 'special']), key: z.string(), cen
 
 const correct: Record<string, () => Bank> = {
   plain,
-  timed: () => plain(() => void (performance.now() - Date.now())),
+  timed: () => plain(() => Number.isNaN(performance.now() - Date.now())),
   immer: () =>
     bank<Accounts>({}, (state, payment) => produce(state, (draft) => add(draft, payment))),
   redux: () => {

@@ -186,7 +186,7 @@ describe.each(levels)('on %s', (level) => {
   const RealDate = Date;
 
   it.each<[string, () => unknown]>([
-    ['measures its time', () => void (performance.now() - Date.now() + Number(new Date()))],
+    ['measures its time', () => Number.isNaN(performance.now() - Date.now() + Number(new Date()))],
     ['draws for a log', () => void Math.random()],
     [
       'converts dates',

@@ -1,6 +1,6 @@
 /** The leader's trial, when other entries than its commands get into the log. */
 import { runInThisContext } from 'node:vm';
-import { map, mergeWith, pipe, Subject, take, tap } from 'rxjs';
+import { catchError, map, mergeMap, mergeWith, of, pipe, Subject, take, tap } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { clock, turnScheduler } from '../../adapters/clock/index.js';
 import { memoryNetwork } from '../../adapters/network/memory-network.js';
@@ -34,10 +34,11 @@ it(
     const core = raft({ id: 'a', initialVoters: ['a'], ...recovered });
     const running = loop(core, { ...adapters, stateMachine: adapter } as never).subscribe();
     m.hot('2s x').subscribe(() => running.unsubscribe());
-    const outcome$ = new Subject<string>();
-    m.hot('1s ab').subscribe(() =>
-      dispatch$(-5).subscribe({ next: () => outcome$.next('r'), error: () => outcome$.next('f') }),
+    const pay$ = dispatch$(-5).pipe(
+      map(() => 'r'),
+      catchError(() => of('f')),
     );
+    const outcome$ = m.hot('1s ab').pipe(mergeMap(() => pay$));
     const reported$ = applied$.pipe(map((event) => ('error' in event ? 'f' : 'r')));
     m.expect(outcome$).toBeObservable('1s ----r---f');
     m.expect(reported$.pipe(take(3)), '1s ^').toBeObservable('1s r---r---(f|)');
@@ -65,7 +66,8 @@ describe('with fake timers', () => {
       .subscribe({ error });
     onTestFinished(() => running.unsubscribe());
     await pass(2000);
-    const send = (by: number) => machine.dispatch(by).catch((cause: Error) => cause.name);
+    const send = (by: number) =>
+      machine.dispatch(by).catch((cause: unknown) => (cause as Error).name);
     const propose = (by: number) =>
       input$.next({ type: 'proposed', proposal: -1, commands: [[by] as never] });
     return { machine, actions, error, disk, running, send, propose, input$ };

@@ -55,7 +55,8 @@ export class CommandCheck {
     copy: () => Command,
   ): void {
     if (!this.all.isDue(command)) return;
-    this.probe(reduce, state, copy, (this.oldProbes += 1) <= deepProbes ? deepValues : topValues);
+    this.probe(reduce, state, copy, this.oldProbes < deepProbes ? deepValues : topValues);
+    this.oldProbes += 1;
     this.all.onPassed();
   }
 

@@ -54,7 +54,8 @@ export class Novelty {
     let at = 0;
     for (const key in value) {
       this.visitField(field, at, key, value[key as never], depth);
-      if ((at += 1) === maxValues) return;
+      at += 1;
+      if (at === maxValues) return;
     }
   }
 

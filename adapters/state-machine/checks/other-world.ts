@@ -39,7 +39,7 @@ export function counting<A, B, T>(step: (a: A, b: B) => T, a: A, b: B): T {
 
 /** `direction` 1: a later time, and the highest random numbers. -1: the opposite. */
 export function inOtherWorld<T>(direction: 1 | -1, step: () => T): T {
-  const [realDate, { random }] = [Date, Math];
+  const [realDate, random] = [Date, Math.random.bind(Math)];
   const [dateNow, performanceNow] = [Date.now.bind(Date), performance.now.bind(performance)];
   calls = 0;
   let draws = 0;
@@ -62,7 +62,8 @@ export function inOtherWorld<T>(direction: 1 | -1, step: () => T): T {
     replace(performance, 'now', shifted(performanceNow)),
     replace(Math, 'random', () => {
       calls += 1;
-      return (draws += 1) > fixedDraws ? random() : direction === 1 ? 1 - 2 ** -53 : 0;
+      draws += 1;
+      return draws > fixedDraws ? random() : direction === 1 ? 1 - 2 ** -53 : 0;
     }),
   ];
   try {

@@ -17,7 +17,7 @@ const largeKeys = new WeakMap<object, readonly string[]>();
 /** A further run of the reducer could change this part unnoticed. */
 class Unprotected extends Error {}
 
-/** Copies up to `maxValues`, and shares the rest. Null: the rest has a part that can't be frozen. */
+/** Copies up to `maxValues`, and shares the rest. Null: a shared part can't be frozen. */
 export function thaw<State>(state: State, maxValues: number): { readonly state: State } | null {
   try {
     return { state: new Thawing(maxValues).copy(state, maxDepth) as State };
@@ -35,7 +35,8 @@ class Thawing {
 
   copy(value: unknown, depth: number): unknown {
     if (!isObject(value) || isDate(value)) return value;
-    if (value instanceof Uint8Array && (this.bytes -= value.length) >= 0) {
+    if (value instanceof Uint8Array && value.length <= this.bytes) {
+      this.bytes -= value.length;
       return Uint8Array.prototype.slice.call(value);
     }
     const size = sizeOf(value);
@@ -58,7 +59,8 @@ class Thawing {
     sizeOf(value);
     const keys = isRecord(value) ? keysOf(value) : null;
     for (const each of keys ?? (value as unknown as unknown[]).values()) {
-      if ((this.searches -= 1) < 0) return;
+      if (this.searches === 0) return;
+      this.searches -= 1;
       this.search(keys ? value[each as string] : each, depth - 1);
     }
   }
