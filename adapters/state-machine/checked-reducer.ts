@@ -8,13 +8,13 @@ import type { LogPosition } from '../../lib/position.js';
 import { currentScheduler } from '../clock/turn-scheduler.js';
 import { differenceOf } from '../codec/difference.js';
 import { fingerprintOf } from '../codec/fingerprint.js';
+import type { ForStateMachine } from '../codec/for-state-machine.js';
 import { freeze, freezeState, isChangeInPlace } from '../codec/freeze.js';
 import { shownPosition } from '../codec/shown-position.js';
 import { CommandFailed, errorMessage, NotApplied, ReplayDiffers } from '../errors.js';
-import { Unrepeatable } from './checks/unrepeatable.js';
-import type { ForStateMachine } from '../codec/for-state-machine.js';
 import { CommandCheck } from './checks/command-check.js';
 import { ReplayCheck } from './checks/replay-check.js';
+import { Unrepeatable } from './checks/unrepeatable.js';
 import type { CommandPosition, StateMachineSettings } from './options.js';
 import { requireOutcome } from './options.js';
 import type { Verdict } from './pending.js';
@@ -35,7 +35,8 @@ const remedy =
 export class CheckedReducer<State, Command, Result, Batch, Data> {
   readonly replay: ReplayCheck;
   private readonly check = new CommandCheck();
-  private link: StatusLink | null = null;
+  /** The link loses its node when the core ends, but delayed entries may still arrive. */
+  private node: StatusLink['node'] = null;
   private applied: () => State = () => this.settings.initialState;
 
   constructor(
@@ -54,10 +55,15 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
   /** Returns the digest of the initial state. */
   open(link: StatusLink, applied: () => State): number | undefined {
     const { allowReplayDifferences, initialState } = this.settings;
-    this.link = link;
+    this.node = link.node;
     this.applied = applied;
     this.replay.open((link.store as ForStateMachine | undefined)?.marks, currentScheduler());
     return allowReplayDifferences ? undefined : fingerprintOf(initialState) >>> 0;
+  }
+
+  close(): void {
+    this.node = null;
+    void this.replay.close();
   }
 
   /** Applies a committed command. Throws what the reducer throws, or what must end the node. */
@@ -74,9 +80,9 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
 
   private run(state: State, command: Command, at: CommandPosition): Outcome<State, Result> {
     const { isFrozen, allowReplayDifferences, copy } = this.settings;
-    const isTried = at.term > (this.link?.node?.triedAfter ?? Infinity);
+    const isTried = at.term > (this.node?.triedAfter ?? Infinity);
     try {
-      if (isFrozen && !isTried && this.link !== null) {
+      if (isFrozen && !isTried && this.node !== null) {
         const reduce = (from: State, each: Command): unknown => this.reduce(from, each, at);
         this.check.requireUnchanged(reduce, state, command, () => copy?.(command) ?? command);
       }

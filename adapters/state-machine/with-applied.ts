@@ -41,7 +41,7 @@ export function observedMachineOf<State, Command, Result, Batch, Data>(
       return { type: 'trialsBegun', ...(initialDigest !== undefined && { initialDigest }) };
     },
     showsCommands: () => events.isObserved,
-    onEnd: () => void checked.replay.close(),
+    onEnd: () => checked.close(),
     isBatchFull: () => events.count >= maxWaitingEvents && !checked.replay.isPending,
     load: (data) => {
       events.onGap();
