@@ -152,7 +152,7 @@ export function buildNode<S>(
     ]),
     takeUntil(crash$),
   );
-  const leader = new LeaderRequests(node, service, administration);
+  const leader = new LeaderRequests(node, service, administration, saved);
   return { run$, leader, patience, core: core.node, log, limits, stored, saved, snapshots, filed };
 }
 

@@ -224,7 +224,9 @@ it('no step of the page loses a post that its source had, and each feed is exact
   await typeNext('|| break');
   expect(await typeNext('feed clear')).toContain('Cleared 20 posts');
   await goesOn();
-  expect(await typeNext('feed node f')).toMatch(/at log entry \d+, .* release 1 does not know/);
+  expect(await typeNext('feed node f')).toMatch(
+    /log entry \d+.* fails here \(release 1 does not know/,
+  );
   await goesOn();
   expect(blocks).toEqual([]);
 

@@ -1,5 +1,6 @@
 /** The program of the simulated nodes, in any version, and its requests. */
 import { crc32 } from '../../adapters/codec/checksum.js';
+import { ReducerMachine } from '../../adapters/reducer/machine.js';
 import type { Replica, VersionedReducer } from '../../adapters/reducer/replica.js';
 import { RequestError } from '../../adapters/reducer/replica.js';
 import type { Random } from '../../adapters/testing/simulation/faults.js';
@@ -48,6 +49,26 @@ export function codeOf(
   };
 }
 
+// A leader runs a command before it is committed, and may lose it. So a run of the reducer is
+// checked when its node applies the outcome.
+let checkLastRun: (() => void) | undefined;
+const checks = new WeakMap<object, (() => void) | undefined>();
+const machine = ReducerMachine.prototype;
+const [evaluate, apply] = [Reflect.get(machine, 'evaluate'), Reflect.get(machine, 'apply')];
+
+machine.evaluate = function (...given) {
+  checkLastRun = undefined;
+  const outcome = evaluate.apply(this, given);
+  if ('applied' in outcome) checks.set(outcome.applied, checkLastRun);
+  return outcome;
+};
+
+machine.apply = function (...given) {
+  const applied = apply.apply(this, given);
+  checks.get(applied)?.();
+  return applied;
+};
+
 /** Checks the nodes and the clients of one history. */
 export class Program {
   private readonly checkedFillers = new WeakSet([filler]);
@@ -65,10 +86,12 @@ export class Program {
 
   code(node: string, newest: number): Code {
     return codeOf(newest, (reducer, version) => (before, id, at) => {
-      this.check(node, before, version);
       const { state, result } = reducer(before, id, at);
-      if (typeof id === 'number')
-        this.operations.onApplied(node, state, { id, at, chain: state.chain, result });
+      checkLastRun = () => {
+        this.check(node, before, version);
+        if (typeof id === 'number')
+          this.operations.onApplied(node, state, { id, at, chain: state.chain, result });
+      };
       return { state, result };
     });
   }

@@ -7,6 +7,7 @@ import type { Administration, AdministrationRequest } from '../duties/administra
 import type { OwnView } from '../duties/own-view.js';
 import type { Machine, Service } from '../machine.js';
 import type { NodeAnswer, NodeRequest, QueryRequest } from '../protocol.js';
+import type { Loading } from './repetitions.js';
 import { answerRepetitions } from './repetitions.js';
 
 export class LeaderRequests {
@@ -16,8 +17,9 @@ export class LeaderRequests {
     private readonly node: OwnView,
     private readonly service: Service,
     private readonly administration: Administration | undefined,
+    saved: Loading,
   ) {
-    this.write = answerRepetitions(node, service.write);
+    this.write = answerRepetitions(node, saved, service.write);
   }
 
   /** Rejects as the state machine does. */

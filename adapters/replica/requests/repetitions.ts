@@ -12,19 +12,25 @@ import type { OwnView } from '../duties/own-view.js';
 import type { Service } from '../machine.js';
 import { evictedBytes } from '../state/evicted-ids.js';
 import { digestOfCommand, repeatedResult } from '../state/sessions.js';
+import type { SavedState } from '../state/snapshots.js';
 import type { LoggedCommand, RequestId } from './command-log.js';
 import { parseRequestId } from './command-log.js';
 import { holdWrites } from './held-writes.js';
 
 type Bytes = Uint8Array;
 type Key = string | number;
+export type Loading = Pick<SavedState<unknown>, 'isLoading'>;
 
 const full =
   `${evictedBytes >> 20} MiB of request ids and results of the last ten minutes. Try again ` +
   'later, give a requestId only to commands that the program repeats, and reuse clients';
 
 /** Passes only new commands on to `write`, and refuses them if their ids can't be kept. */
-export function answerRepetitions(node: OwnView, write: Service['write']): Service['write'] {
+export function answerRepetitions(
+  node: OwnView,
+  saved: Loading,
+  write: Service['write'],
+): Service['write'] {
   const { replicated, machine } = node;
   /** The commands that are neither applied nor refused yet. `Admission` limits them. */
   const pending = new Map<Key, PendingWrite>();
@@ -54,8 +60,10 @@ export function answerRepetitions(node: OwnView, write: Service['write']): Servi
       own.reject(error);
     }
   };
-  // The table lacks the commands of earlier leaders until they are applied.
-  const isBehind = (): boolean => node.inherited() === 'commands' || machine.replay.isPending;
+  // The table lacks the commands of earlier leaders until they are applied. While a damaged file
+  // is rebuilt, it has that fault as the answer to a command which the rebuild will apply.
+  const isBehind = (): boolean =>
+    node.inherited() === 'commands' || machine.replay.isPending || saved.isLoading;
   const held = holdWrites(node, isBehind, check, machine.replay.passed$);
   const onEnd = ({ key, repetitions }: PendingWrite): void => {
     pending.delete(key);
