@@ -1,7 +1,6 @@
 /** States that can't be changed in place. */
-import { createSlice } from '@reduxjs/toolkit';
+import { createNextState as produce, createSlice } from '@reduxjs/toolkit';
 import fc from 'fast-check';
-import { produce } from 'immer';
 import { List, OrderedMap, OrderedSet, Range, Record as RecordOf } from 'immutable';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';

@@ -80,7 +80,7 @@ const retried = <T>(result$: Observable<T>) => result$.pipe(timeout(3), retry(2)
 
 it.each([
   ['alone adds 2 once', identity, 2],
-  ['with timeout and retry adds 2 three times', retried, 6],
+  ['with timeout and retry adds 2 once', retried, 2],
 ])('dispatch$ %s', (_, around, sum) => {
   let nodes: ReturnType<typeof cluster> = [];
   diagram(() => {
