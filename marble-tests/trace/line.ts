@@ -35,6 +35,8 @@ const message = v.variant('type', [
     round: number,
     commitIndex: number,
     entries,
+    triedAfter: v.optional(number),
+    initialDigest: v.optional(number),
   }),
   v.strictObject({
     type: v.literal('appendEntriesReply'),
