@@ -107,7 +107,7 @@ let [newTexts, olderTexts] = [new Map<unknown, NewBatch>(), new Map<unknown, New
 let newTextBytes = 0;
 const maxTextBytes = 4 << 20;
 
-/** From now on, `encodeBatch` checks this batch. It never checks one from a log or a peer. */
+/** From now on, `encodeBatch` checks this batch. It checks no other, such as a peer's. */
 export function noteNewBatch(batch: unknown, note: NewBatch): void {
   if (isObject(batch)) return NotedBatch.set(batch, note);
   if (newTextBytes > maxTextBytes) {

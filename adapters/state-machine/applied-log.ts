@@ -185,10 +185,11 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
 
   /** The first action of `raft` links to its log. Without that, no command can be tried. */
   private link({ statusLink }: { readonly statusLink?: StatusLink }): void {
-    const { onLink, onStore, beginTrial } = this.settings;
+    const { onLink, onStore, onRecovered, beginTrial } = this.settings;
     this.isLinked = true;
     if (statusLink === undefined || this.applied.index > 0) return;
     if (statusLink.store) onStore?.(statusLink.store as ForStateMachine);
+    if (statusLink.node) onRecovered?.(statusLink.node);
     if (beginTrial) this.requests.beginTrials(statusLink, beginTrial);
     const input = onLink?.(statusLink, () => this.state);
     if (input) this.subscriber?.next(input);

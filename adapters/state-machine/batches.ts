@@ -2,6 +2,8 @@
  * Guards the place where the commands of a user's program enter the log, so that the reducer of
  * each node gets the same command.
  */
+import { positionedEntries } from '../../lib/entries.js';
+import type { Node } from '../../lib/node.js';
 import {
   copyIfBytes,
   copyToDecode,
@@ -56,6 +58,7 @@ export function withGuardedBatches<State, Command, Result, Batch, Data>(
     pack: (commands, arePlain = false) => packer.pack(commands, arePlain),
     unpack,
     onStore: ({ commands }) => packer.onStore(commands as Codec<Batch> | undefined),
+    onRecovered: (node) => packer.onRecovered(node),
     ...(copyCommands && {
       copy: copyOf,
       prepare: (command) => prepare(command, copying),
@@ -96,6 +99,18 @@ class Packer<Command, Batch> {
     if (codec === undefined || isTrustedCodec(codec)) return;
     this.stored = codec;
     this.note = { unpack: this.unpack, isPlain: !this.ownPack, checkedBy: [codec] };
+  }
+
+  /**
+   * A leader may have stored a batch, and then ended because the network's codec changes it. So
+   * tried batches count as new. Older ones must reach other nodes as they always did.
+   */
+  onRecovered({ log, compactedIndex, triedAfter }: Node): void {
+    const entries = log.slice(compactedIndex, log.lastPosition.index);
+    for (const { position, entry } of positionedEntries(entries)) {
+      if (entry.type !== 'command' || position.term <= triedAfter) continue;
+      noteNewBatch(entry.command, this.note);
+    }
   }
 
   /** Throws what the user's `pack` throws, or a NotApplied. */

@@ -3,7 +3,7 @@ import type { SchedulerLike } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
 import type { LogEntries } from '../../lib/entries.js';
 import type { StateMachineInput } from '../../lib/input.js';
-import type { StatusLink } from '../../lib/node.js';
+import type { Node, StatusLink } from '../../lib/node.js';
 import type { LogIndex, LogPosition } from '../../lib/position.js';
 import type { ForStateMachine } from '../codec/for-state-machine.js';
 import { isBareState } from './outcome.js';
@@ -248,6 +248,8 @@ export interface StateMachineSettings<State, Command, Result, Batch, Data> {
   readonly onLink?: (link: StatusLink, state: () => State) => StateMachineInput<Batch, Data>;
   /** Called once, before `onLink`, if the node has a store of rxraft. */
   readonly onStore?: (store: ForStateMachine) => void;
+  /** Called once, after `onStore`, with the node as it has started. */
+  readonly onRecovered?: (node: Node) => void;
   /** True if a command that this node has tried must still be unpacked, for `applied$`. */
   readonly showsCommands?: () => boolean;
   readonly onEnd?: () => void;

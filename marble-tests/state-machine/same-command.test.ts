@@ -236,7 +236,7 @@ describe('a codec that the state machine does not know', () => {
     expect(codec.decode).toHaveBeenCalledTimes(1);
   });
 
-  it('encodes an entry from a log or a peer as it is', () => {
+  it('encodes an entry from a peer as it is', () => {
     const entries = entryOf(settingsOf().pack([{ at: new Date(0) }]));
     const received = unpackEntries(packEntries(entries, values), values);
     expect(() => packEntries(received, json)).not.toThrow();

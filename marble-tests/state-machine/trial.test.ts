@@ -3,12 +3,14 @@ import { runInThisContext } from 'node:vm';
 import { catchError, map, mergeMap, mergeWith, of, pipe, Subject, take, tap } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { clock, turnScheduler } from '../../adapters/clock/index.js';
+import { packEntries } from '../../adapters/codec/entries.js';
 import { memoryNetwork } from '../../adapters/network/memory-network.js';
 import type { StateMachineOptions } from '../../adapters/state-machine/state-machine.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
 import type { Action, Input, RaftConfig } from '../../lib/index.js';
 import { clusterOf, loop, raft } from '../../lib/index.js';
+import { json } from '../codec/commands.js';
 import { marbles } from '../marbles.js';
 import { outcomeOf } from '../stepped-time.js';
 import { pass, withFakeTimers } from './group.js';
@@ -58,7 +60,7 @@ describe('with fake timers', () => {
     const input$ = new Subject<Input<never, never>>();
     const actions: Action[] = [];
     const error = vi.fn();
-    const core = raft({ id: 'a', initialVoters: ['a'], ...config, ...recovered }, turnScheduler);
+    const core = raft({ id: 'a', initialVoters: ['a'], ...recovered, ...config }, turnScheduler);
     const network = memoryNetwork<never, never>().node('a');
     const adapters = { clock: clock(), storage, network, stateMachine: machine.adapter as never };
     const running = loop(pipe(mergeWith(input$), core), adapters)
@@ -83,6 +85,27 @@ describe('with fake timers', () => {
     expect(outcomes).toEqual(['1 at 4.0', 'CommandFailed', '3 at 6.0']);
     const reasons = actions.flatMap((action) => (action.type === 'rejected' ? action.reason : []));
     expect(reasons).toEqual(['logChanged', 'logChanged', 'logChanged']);
+  });
+
+  it.each([
+    ['refuses a tried entry that it would change', new Date(0), true, 'command is a Date'],
+    ['takes a tried entry that it keeps', 5, true, null],
+    ['takes an entry that no leader has tried', new Date(0), false, null],
+  ])("after a restart, a network's codec %s", async (_, command, isTried, fault) => {
+    const options = { reducer: (state: number) => ({ state, result: '' }) };
+    const { machine, input$, running, disk } = await start(options);
+    if (isTried) void machine.dispatch(command as never);
+    else input$.next({ type: 'proposed', proposal: -1, commands: [[command] as never] });
+    await pass(100);
+    running.unsubscribe();
+    // As from a real disk, the batches are new objects.
+    const stored = structuredClone(memoryStore(disk).recovered.entries);
+    const { actions } = await start(options, { entries: stored }, disk);
+    const [entries] = actions.flatMap((action) => (action.type === 'apply' ? action.entries : []));
+    expect(entries?.commands).toContainEqual([command]);
+    const encode = () => packEntries(entries as never, json);
+    if (fault === null) expect(encode).not.toThrow();
+    else expect(encode).toThrow(fault);
   });
 
   it("a command of the program's own proposal counts in the trial", async () => {
