@@ -82,7 +82,8 @@ export function onAppendEntriesCall<C, S>(state: State<C, S>, call: AppendEntrie
   // The call confirms the log only up to its own last entry, so commit no further (Figure 2).
   // Entries after it in the log may be of another leader.
   const established = lastIndex(entries);
-  state.matchedIndex = Math.max(state.matchedIndex, established);
+  // The reply can't name a compacted entry. Those are committed, so they all match.
+  state.matchedIndex = Math.max(state.matchedIndex, established, state.log.base.index);
   state.commitIndex = Math.max(state.commitIndex, Math.min(call.commitIndex, established));
   if (entries.length === 0 || state.durableIndex >= established) state.acknowledgeDue = true;
   noteProgress(state, call);

@@ -45,6 +45,23 @@ function follower(terms: number[], commit: number, config = {}): TestNode {
 }
 
 describe('a snapshot that the node takes', () => {
+  it('is acknowledged after a restart, if the same leader sends entries that it covers', () => {
+    const cluster = new ManualCluster({}, { limits: { trailingEntries: 0 } });
+    cluster.elect('a');
+    cluster.propose('a', 'x', 'y');
+    cluster.settle();
+    cluster.heartbeat('a');
+    cluster.settle();
+    cluster.snapshot('b', 4);
+    cluster.settle();
+    cluster.crash('b');
+    const entries = cluster.node('a').log.slice(0, 3);
+    const actions = cluster.handle('b', received(call('a', 1, { entries, commit: 4 })));
+    expect(only(actions, 'sendMessage')).toMatchObject([
+      { message: { refused: false, lastPosition: at(1, 4) } },
+    ]);
+  });
+
   it.each([
     ['keeps its log if the store has skipped it', { skippedSnapshot: 2 }, 0],
     ['compacts its log if the store has skipped another one', { skippedSnapshot: 1 }, 2],
