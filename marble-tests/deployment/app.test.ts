@@ -22,6 +22,10 @@ describe.each(seeds)('an app with seed %i', (seed) => {
   });
 });
 
+it.each(inCampaign(766492085))('recovers after a power loss as a store closes', async (seed) => {
+  await expect(simulateSeats('faults of the file', seed, true)).resolves.toBeTypeOf('string');
+});
+
 it('sends a mail whose task pauses after five lost leaders', async () => {
   let errors: readonly string[] = [];
   const loseLeaders = async (cluster: WorkloadCluster<AppWorkload>): Promise<void> => {

@@ -6,6 +6,7 @@ import type { NodeRequest } from '../../adapters/replica/protocol.js';
 import { askNode } from '../../adapters/server/ask-node.js';
 import type { HostEvent, ReplicaStatus } from '../../adapters/reducer/replica.js';
 import { replica } from '../../adapters/reducer/replica.js';
+import { shared } from '../../adapters/shared.js';
 import type { Priority } from '../../lib/config.js';
 import { maxReplay } from '../../adapters/replica/file/fresh-snapshot.js';
 import { Log } from '../../lib/log.js';
@@ -226,6 +227,8 @@ export class Cluster {
       process.isAlive = false;
       member.handle = member.running = member.status = null;
       this.sockets.reset(process);
+      // All simulated processes share this table. The next one would wait for the dead one's close.
+      shared('endingStores', new Map()).clear();
     };
     if (how === 'power loss') {
       member.folder.losePower(this.random);

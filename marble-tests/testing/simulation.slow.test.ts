@@ -84,6 +84,13 @@ describe('a campaign', () => {
 });
 
 describe('a run', () => {
+  it.each([
+    ['a patient leader is cut off during a read', 766383796, 5],
+    ['a copy has a snapshot beyond the entries in flight', 766412097, 3],
+  ])('recovers if %s', async (_, seed, nodes) => {
+    await expect(simulate({ seed, nodes, shrinkRuns: 0 })).resolves.toMatchObject({ seed });
+  });
+
   it('is equal for the same seed, and differs for another seed', async () => {
     const run = (seed: number) => simulate({ seed, nodes: 5 });
     const first = await run(11);

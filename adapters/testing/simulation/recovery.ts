@@ -5,7 +5,9 @@
  */
 import type { ClusterConfig } from '../../../lib/index.js';
 import { noCluster } from '../../../lib/cluster-config.js';
+import { defaultLimits } from '../../../lib/config.js';
 import { isJointConsensus, isMember, uniqueNodes } from '../../../lib/index.js';
+import { maxFactor } from '../../../lib/patience.js';
 import { checkEqual } from '../check.js';
 import type { Clients, SimulatedMember } from './clients.js';
 import { Random } from './faults.js';
@@ -118,11 +120,21 @@ export class Recovery<State, Command> {
     else if (this.write === 'none') this.writeTo(leader.id);
     if (leader !== null && this.hasConverged(leader)) {
       this.isDone = true;
-    } else if (world.time.now > endsAt) {
+    } else if (world.time.now > endsAt + this.graceMs()) {
       world.fail(`(L) ${this.describeFailure(leader)}`);
     } else {
       world.time.after(world.profile.heartbeatMs, () => this.poll(endsAt));
     }
+  }
+
+  /** A faulty node that still leads answers its requests when its patience ends. */
+  private graceMs(): number {
+    const { world, operations } = this.context;
+    const { limits, heartbeatMs } = world.profile;
+    const isAwaited = ({ id }: NodeView): boolean =>
+      !this.healthy.includes(id) && operations.pending.some(({ node }) => node === id);
+    if (!world.checker.leaders.some(isAwaited)) return 0;
+    return maxFactor * { ...defaultLimits, ...limits }.maxHeartbeatsWithoutQuorum * heartbeatMs;
   }
 
   private leader(): NodeView | null {
