@@ -36,9 +36,30 @@ export interface Codec<T> {
 
 /** For values that are bytes already. */
 export const byteCodec: Codec<Uint8Array> = /* @__PURE__ */ trusted({
-  encode: (value) => value,
+  encode(value) {
+    if (ArrayBuffer.isView(value) || (value as unknown) instanceof ArrayBuffer) return value;
+    throw new TypeError(
+      'this value is no Uint8Array: give the store and the network a codec such as valueCodec(), ' +
+        'as their options commands and snapshots',
+    );
+  },
   decode: (bytes) => new Uint8Array(bytes),
 });
+
+/** The options of a store or a network that carries bytes, as those of a `customReplica` do. */
+export type WithoutCodecs<Options> = Omit<Options, 'commands' | 'snapshots'> & {
+  readonly commands?: undefined;
+  readonly snapshots?: undefined;
+};
+
+/** Without the option `commands`, both codecs default to `byteCodec`. */
+export function withCodecs<Options extends { readonly commands: unknown }>(
+  options: Options | WithoutCodecs<Options>,
+): Options {
+  if (options.commands !== undefined) return options as Options;
+  const { snapshots = byteCodec } = options as { readonly snapshots?: unknown };
+  return { ...options, commands: byteCodec, snapshots } as unknown as Options;
+}
 
 const utf8 = new TextEncoder();
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });

@@ -65,7 +65,7 @@ export function withWarnings<C, S>(
       if (input.type === 'received') faults.onReceived(input.message);
     }),
   );
-  // Keeps the `streams` of a network over channels.
+  // Keeps the `streams` of the network.
   return Object.assign(watched, network);
 }
 

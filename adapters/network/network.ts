@@ -20,6 +20,13 @@ import type { Message } from '../../lib/message.js';
 import type { NodeId, Term } from '../../lib/position.js';
 import type { Codec } from '../codec/values.js';
 import { framesOf } from '../codec/messages.js';
+import type { PeerStreams } from './channel/streams.js';
+
+/** A network adapter of rxraft. */
+export interface Network<C, S> extends OperatorFunction<NetworkAction<C, S>, NetworkInput<C, S>> {
+  /** A `customReplica` forwards requests on these. After a `pipe`, pass them as its `streams`. */
+  readonly streams?: PeerStreams;
+}
 
 /** The connections of a node, for one subscription of its network. */
 export interface Transport<C, S> {

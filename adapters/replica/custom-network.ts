@@ -5,8 +5,8 @@ import { positionedEntries } from '../../lib/entries.js';
 import type { NetworkInput } from '../../lib/input.js';
 import { hasInputShape } from '../../lib/shapes.js';
 import { checkedOperator } from '../../lib/loop.js';
-import type { ChannelNetwork } from '../network/channel/channel-network.js';
 import type { PeerStreams } from '../network/channel/streams.js';
+import type { Network } from '../network/network.js';
 import type { OnAnswer } from '../rpc/forwarding.js';
 import { connectToPeer, servePeer } from '../rpc/peer-connection.js';
 import type { Devices, NodeOptions } from './options.js';
@@ -20,7 +20,7 @@ interface CustomNetworkOptions extends Pick<
   NodeOptions,
   'id' | 'connect' | 'timeoutMs' | 'electionTimeoutMs' | 'clock'
 > {
-  readonly network: ChannelNetwork<Bytes, Bytes>;
+  readonly network: Network<Bytes, Bytes>;
   readonly streams?: PeerStreams | undefined;
 }
 
@@ -29,7 +29,7 @@ export interface CustomNetwork extends Pick<Devices, 'network'>, Pick<NodeOption
   serve(answer: (request: NodeRequest, onAnswer: OnAnswer<NodeAnswer>) => void): Subscription;
 }
 
-/** Drops changed messages. On channels, also carries the requests between nodes. */
+/** Drops changed messages. On a network with streams, also carries the requests between nodes. */
 export function customNetwork(
   options: CustomNetworkOptions,
   scheduler: SchedulerLike,

@@ -57,6 +57,9 @@ export interface ForwardingOptions<Request, Answer extends Typed> {
   readonly scheduler?: SchedulerLike | undefined;
 }
 
+/** `connect` rejects with it if a further try would fail too. The message says why. */
+export class CannotForward extends Error {}
+
 /** Called once, as soon as the answer is known. */
 export type OnAnswer<Answer> = (answer: Answer | Failure) => void;
 
@@ -214,8 +217,17 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
       }
     };
     const open = this.current?.leaderId === leader ? this.current.open : null;
-    if (open?.isOpen === true) ask(open);
-    else this.connectionTo(leader).subscribe({ next: ask, error: () => waiting.resolve('retry') });
+    if (open?.isOpen === true) return ask(open);
+    const onUnopened = (error: unknown): void => {
+      if (!(error instanceof CannotForward) || waiting.unknownOutcome !== null) {
+        return waiting.resolve('retry');
+      }
+      const text =
+        `${this.options.id} can't forward requests to the leader ${leader}: ${error.message}, ` +
+        `or send the request to ${leader}`;
+      waiting.onAnswer({ type: 'refused', reason: 'notLeader', text });
+    };
+    this.connectionTo(leader).subscribe({ next: ask, error: onUnopened });
   }
 
   private connectionTo(leader: NodeId): Observable<Connection<Request, Answer>> {

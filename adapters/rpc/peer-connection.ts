@@ -1,5 +1,5 @@
 /**
- * Requests from one node to another, on a stream of a channel network. The frames are those of
+ * Requests from one node to another, on a stream of their network. The frames are those of
  * `protocol.ts`. An empty frame is a ping, which the other side returns.
  */
 import type { SchedulerLike } from 'rxjs';
@@ -9,6 +9,7 @@ import { observablePromise, promiseOf } from '../clock/virtual-time.js';
 import { ConnectionLost, errorMessage } from '../errors.js';
 import type { PeerStream, PeerStreams } from '../network/channel/streams.js';
 import type { OnAnswer } from './forwarding.js';
+import { CannotForward } from './forwarding.js';
 import type { Connection } from './connection.js';
 import type { Failure, Protocol, Typed } from './protocol.js';
 import { batchesOf, decodeRequests, encodeAnswer, encodeBatch, overloadIn } from './protocol.js';
@@ -30,7 +31,8 @@ const openMs = 2000;
 
 /**
  * Resolves when the peer has returned a ping. So no request is sent, and no outcome is unknown, if
- * the peer takes no requests or has not read an earlier stream. Rejects with ConnectionLost.
+ * the peer takes no requests or has not read an earlier stream. Rejects with ConnectionLost or
+ * CannotForward.
  */
 export function connectToPeer<Request, Answer extends Typed>(
   streams: PeerStreams,
@@ -40,6 +42,10 @@ export function connectToPeer<Request, Answer extends Typed>(
   return promiseOf((opening) => {
     const stream = streams.open(address);
     if (stream === null) return opening.reject(new ConnectionLost(address, 'unreachable', false));
+    if (stream === 'outdated') {
+      const text = `${address} runs rxraft 0.8, which takes no forwarded requests on this network`;
+      return opening.reject(new CannotForward(`${text}. Upgrade ${address}`));
+    }
     const send = (frames: readonly Uint8Array[]): void => {
       for (const frame of frames) stream.send(frame);
     };
@@ -48,7 +54,8 @@ export function connectToPeer<Request, Answer extends Typed>(
     let silentMs = 0;
     const pings = interval(pingMs, scheduler).subscribe(() => {
       silentMs = requests.isIdle && !isOpening ? 0 : silentMs + pingMs;
-      if (silentMs > Math.max(openMs, isOpening ? 0 : silenceMs)) close('no answer in time');
+      if (silentMs > Math.max(openMs, isOpening ? streams.dialMs : silenceMs))
+        close('no answer in time');
       else if (silentMs > 0) stream.send(ping);
     });
     // A slow link is no fault.

@@ -1,30 +1,19 @@
 /** Joins the parts of the network over channels. A room calls this, and reports faults itself. */
-import type { OperatorFunction } from 'rxjs';
-import type { NetworkAction } from '../../../lib/action.js';
-import type { NetworkInput } from '../../../lib/input.js';
 import { messageCodec } from '../../codec/messages.js';
 import type { Reports } from '../lasting-faults.js';
+import type { Network } from '../network.js';
 import { networkOperator, withoutClusterId } from '../network.js';
 import { listen } from './incoming.js';
 import type { ChannelSettings } from './options.js';
 import { PacedSender } from './pacing.js';
 import { transferSnapshot } from './snapshot.js';
-import type { PeerStreams } from './streams.js';
 import { ChannelStreams } from './streams.js';
 import { TwinCheck } from './twins.js';
-
-export interface ChannelNetwork<C, S> extends OperatorFunction<
-  NetworkAction<C, S>,
-  NetworkInput<C, S>
-> {
-  /** A `customReplica` forwards requests on these. After a `pipe`, pass them as its `streams`. */
-  readonly streams?: PeerStreams;
-}
 
 export function networkOnChannels<C, S>(
   settings: ChannelSettings<C, S>,
   { onEvent, onUnsendable }: Reports,
-): ChannelNetwork<C, S> {
+): Network<C, S> {
   const { commands, maxFrameBytes } = settings;
   const codec = withoutClusterId(messageCodec(commands));
   const streams = new ChannelStreams();

@@ -9,22 +9,27 @@ import { Observable } from 'rxjs';
 import { ConfigError } from '../../../lib/config.js';
 import { warnOfExtensions } from '../../codec/extensions.js';
 import { snapshotCodec } from '../../codec/state-codec.js';
+import type { WithoutCodecs } from '../../codec/values.js';
+import { withCodecs } from '../../codec/values.js';
 import { withWarnings } from '../lasting-faults.js';
-import type { ChannelNetwork } from './assemble.js';
+import type { Network } from '../network.js';
 import { networkOnChannels } from './assemble.js';
 import type { ChannelNetworkOptions, PeerChannel } from './options.js';
 import { channelSettingsOf } from './options.js';
 
 export { ConfigError } from '../../../lib/config.js';
-export type { ChannelNetwork } from './assemble.js';
 export { EntryTooLarge } from '../../codec/messages.js';
-export type { NetworkEvent, UnsentReason } from '../network.js';
+export type { Network as ChannelNetwork, NetworkEvent, UnsentReason } from '../network.js';
 export type { Channel, ChannelNetworkOptions, PeerChannel } from './options.js';
 export { subjectChannel } from './subject-channel.js';
 export type { SubjectChannelOptions, TextSubject } from './subject-channel.js';
 export { webSocketChannel } from './websocket-channel.js';
 export type { WebSocketChannelOptions } from './websocket-channel.js';
 
+/** The network of a `customReplica`, over channels. It carries bytes, so it needs no codecs. */
+export function channelNetwork(
+  options: WithoutCodecs<ChannelNetworkOptions<Uint8Array, Uint8Array>>,
+): Network<Uint8Array, Uint8Array>;
 /**
  * The network adapter of one node. Faults of peers and lost messages are reported to `onEvent`, and
  * never error the stream. It errors if `channels` errors, `onEvent` throws, a command can't be
@@ -53,7 +58,11 @@ export type { WebSocketChannelOptions } from './websocket-channel.js';
  * });
  * ```
  */
-export function channelNetwork<C, S>(options: ChannelNetworkOptions<C, S>): ChannelNetwork<C, S> {
+export function channelNetwork<C, S>(options: ChannelNetworkOptions<C, S>): Network<C, S>;
+export function channelNetwork<C, S>(
+  given: ChannelNetworkOptions<C, S> | WithoutCodecs<ChannelNetworkOptions<C, S>>,
+): Network<C, S> {
+  const options = withCodecs<ChannelNetworkOptions<C, S>>(given);
   warnOfExtensions();
   if (!('encode' in Object(options.snapshots))) {
     const text = "it must be a codec such as valueCodec(), because channelNetwork can't send files";

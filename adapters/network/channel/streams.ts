@@ -20,8 +20,13 @@ export interface PeerStream {
 export interface PeerStreams {
   /** Emits each stream that a peer opens, before its first frame. */
   readonly accepted$: Observable<PeerStream>;
-  /** Null while the network does not run, or the peer does not read. */
-  open(to: NodeId): PeerStream | null;
+  /** How long a new stream may need for its connection, in milliseconds. */
+  readonly dialMs: number;
+  /**
+   * Null while the network does not run, or the peer does not read. `outdated`: the release that
+   * the peer runs has no streams on this network.
+   */
+  open(to: NodeId): PeerStream | 'outdated' | null;
 }
 
 type Sender = Pick<PacedSender<unknown>, 'hasRoomFor' | 'nextAsk' | 'progress$' | 'sendInOrder'>;
@@ -32,6 +37,7 @@ const maxStreams = 256;
 
 export class ChannelStreams implements PeerStreams {
   readonly accepted$ = new Subject<PeerStream>();
+  readonly dialMs = 0;
   private readonly streams = new Map<string, Stream>();
   private sender: Sender | null = null;
 

@@ -28,11 +28,11 @@ import type { Run } from '../runs.js';
  */
 export const protocolVersion = 3;
 
-/** It lacks the text frames with the notes of `tried-note.ts`. */
+/** It lacks the use `requests`, and the text frames with the notes of `tried-note.ts`. */
 export const oldestProtocolVersion = 2;
 
 /** Each connection has one use, so that a long snapshot never delays a heartbeat. */
-export type Use = 'messages' | 'snapshot';
+export type Use = 'messages' | 'snapshot' | 'requests';
 
 export interface Hello {
   /** The sender's newest version, if that is older than this node's. */
@@ -65,7 +65,7 @@ const helloSchema = v.looseTuple([
   text,
   nodeId,
   nodeId,
-  v.picklist(['messages', 'snapshot']),
+  v.picklist(['messages', 'snapshot', 'requests']),
   text,
   text,
 ]);

@@ -1,5 +1,6 @@
 /**
- * The connections that peers open to this node: a handshake, and then their messages or a snapshot.
+ * The connections that peers open to this node: a handshake, and then their messages, a
+ * snapshot or requests.
  */
 import type { Subscriber } from 'rxjs';
 import {
@@ -35,9 +36,10 @@ import {
   maxControlFrameBytes,
   validateHello,
 } from './handshake.js';
-import type { OpenedSocket, PeerSocket, Settings } from './options.js';
+import type { LinkSettings, OpenedSocket, PeerSocket, Settings } from './options.js';
 import { SnapshotConnection, SnapshotReceiver } from './snapshot.js';
 import { socketCodec } from './socket-codec.js';
+import type { SocketStreams } from './streams.js';
 import type { Caller } from './twins.js';
 import { isTwinOf } from './twins.js';
 
@@ -49,14 +51,15 @@ const tooLongCode = 'WS_ERR_UNSUPPORTED_MESSAGE_LENGTH';
 
 /**
  * Returns a function that emits what arrives on an accepted connection. A fault of the peer is
- * reported, and never errors the stream. A new connection of a peer for the same use closes the
- * older one, unless `twins.ts` refuses it. Unsubscribing closes the connection, unless it may be
- * for another group.
+ * reported, and never errors the stream. A new connection of a peer for messages or for a
+ * snapshot closes the older one, unless `twins.ts` refuses it. Unsubscribing closes the connection,
+ * unless it may be for another group.
  */
 export function acceptor<C, S>(
   group: Group,
   settings: Settings<C, S>,
   receiver: SnapshotReceiver<S>,
+  streams: SocketStreams,
 ): (opened: PeerSocket) => Observable<NetworkInput<C, S>> {
   const { report, scheduler, handshakeTimeoutMs } = settings;
   const newest = new Map<string, Accepted>();
@@ -86,7 +89,9 @@ export function acceptor<C, S>(
           const isForeign = tls !== undefined && tls.peerOf(request) !== hello.from;
           const { lineage = { incarnation: 0, history: null } } = hello;
           const check = settings.lineage?.checkOf(hello.from, lineage) ?? (() => null);
-          const fault = isForeign ? 'certificate' : (validateHello(hello, settings) ?? check());
+          const fault = isForeign
+            ? 'certificate'
+            : (validateHello(hello, settings) ?? check() ?? streams.onHello(hello));
           if (fault !== null) return reject(hello.from, fault);
           const caller = { socket, run: hello.run, at: scheduler.now() };
           const holder = settings.run ? newest.get(keyOf('messages', hello.from)) : undefined;
@@ -96,6 +101,7 @@ export function acceptor<C, S>(
               if (isTwin) return reject(hello.from, hello.run ? 'duplicate' : 'sender');
               if (socket.readyState === WebSocket.CLOSED) return EMPTY;
               arrival.accept();
+              if (hello.use === 'requests') return serve(connection, hello, streams, settings);
               return inputsOf(connection, hello, caller, { newest, receiver }, settings);
             }),
             // The peer learns the reason when it dials again.
@@ -105,6 +111,23 @@ export function acceptor<C, S>(
         }),
       );
     });
+}
+
+/** Completes when the stream of requests has ended. */
+function serve(
+  { socket, request }: Connection,
+  { from, version }: Hello,
+  streams: SocketStreams,
+  settings: LinkSettings,
+): Observable<never> {
+  return new Observable((subscriber) => {
+    const complete = (): void => subscriber.complete();
+    subscriber.add(() => socket.terminate());
+    socket.on('close', complete).send(encodeWelcome(settings.cluster, settings.id, version));
+    const pulse$ = pulse(socket, request.socket, settings, () => settings.isPatient(from));
+    subscriber.add(pulse$.subscribe({ error: complete }));
+    subscriber.add(streams.accept(from, socket, request.socket, complete));
+  });
 }
 
 interface Accepted extends Caller {

@@ -30,8 +30,12 @@ import {
 } from './handshake.js';
 import type { LinkSettings } from './options.js';
 
+/** The longest answer to a forwarded request: a result, with its head. */
+const maxAnswerBytes = 64 << 20;
+
 export interface Dialled {
   readonly socket: WebSocket;
+  readonly wire: Socket | undefined;
   readonly readsNotes: boolean;
 }
 
@@ -52,10 +56,10 @@ export function dial(
 ): Observable<Dialled> {
   const { cluster, id, token, tls, voters, run, handshakeTimeoutMs, scheduler } = settings;
   const hello = { cluster, from: id, to, use, token, voters, lineage: settings.lineage?.own() };
-  return new Observable<readonly [Dialled, Socket | undefined]>((subscriber) => {
+  return new Observable<Dialled>((subscriber) => {
     const socket = openSocket(`${address}${announcingPath(settings.address)}`, [], tls?.dial(to), {
       perMessageDeflate: false,
-      maxPayload: maxControlFrameBytes,
+      maxPayload: use === 'requests' ? maxAnswerBytes : maxControlFrameBytes,
     });
     let wire: Socket | undefined;
     const fail = (cause: string): void => subscriber.error(new Error(cause));
@@ -78,17 +82,17 @@ export function dial(
       const fault = validateWelcome(hello, data as Buffer, isBinary);
       if (fault === 'duplicate') run?.end();
       if (fault !== null) fail(`refused: ${fault}`);
-      else subscriber.next([{ socket, readsNotes: readsNotes(data as Buffer) }, wire]);
+      else subscriber.next({ socket, wire, readsNotes: readsNotes(data as Buffer) });
     });
     return () => {
       limit.unsubscribe();
       socket.terminate();
     };
   }).pipe(
-    switchMap(([dialled, wire]) =>
+    switchMap((dialled) =>
       merge(
         of(dialled),
-        pulse(dialled.socket, wire, settings, () => settings.isPatient(to)),
+        pulse(dialled.socket, dialled.wire, settings, () => settings.isPatient(to)),
       ),
     ),
   );

@@ -1,20 +1,19 @@
 /**
  * The network over WebSockets, for Node. Each node dials the peers that it sends to, and receives
  * on the connections that peers opened, so two nodes have two connections. A message that can't be
- * sent at once is dropped, because Raft repeats it. A snapshot gets a connection of its own.
+ * sent at once is dropped, because Raft repeats it. A snapshot gets a connection of its own, and so
+ * do the requests that a `customReplica` forwards.
  */
 import type { IncomingMessage, Server } from 'node:http';
 
-import type { OperatorFunction } from 'rxjs';
 import { finalize, mergeMap, Observable, share, Subject } from 'rxjs';
-import type { NetworkAction } from '../../../lib/action.js';
-import type { NetworkInput } from '../../../lib/input.js';
 import type { NodeId } from '../../../lib/position.js';
-import type { Transport } from '../network.js';
+import type { Network, Transport } from '../network.js';
 import { warnOfExtensions } from '../../codec/extensions.js';
 import type { SnapshotStore } from '../../codec/snapshot-store.js';
 import { encodedSnapshots } from '../../codec/snapshot-store.js';
-import type { Codec } from '../../codec/values.js';
+import type { Codec, WithoutCodecs } from '../../codec/values.js';
+import { withCodecs } from '../../codec/values.js';
 import type { Reports } from '../lasting-faults.js';
 import { withWarnings } from '../lasting-faults.js';
 import { networkOperator, withoutClusterId } from '../network.js';
@@ -30,13 +29,23 @@ import { peerLink } from './outgoing.js';
 import { peerSockets } from './peer-route.js';
 import { SnapshotReceiver, transferSnapshot } from './snapshot.js';
 import { socketCodec } from './socket-codec.js';
+import { SocketStreams } from './streams.js';
 import { startRun } from './twins.js';
 
 export { ConfigError } from '../../../lib/config.js';
 export { EntryTooLarge } from '../../codec/messages.js';
-export type { HandshakeFault, NetworkEvent, UnsentReason } from '../network.js';
+export type { HandshakeFault, Network, NetworkEvent, UnsentReason } from '../network.js';
 export type { OpenedSocket, PeerSocket, WebsocketNetworkOptions } from './options.js';
 
+type Options<C, S> = Omit<WebsocketNetworkOptions<C, S>, 'snapshots'> & {
+  /** The codec that the store has. For the files of `saveAndLoad`, pass `store.snapshots`. */
+  readonly snapshots: Codec<S> | SnapshotStore<S>;
+};
+
+/** The network of a `customReplica`, over WebSockets. It carries bytes, so it needs no codecs. */
+export function websocketNetwork(
+  options: WithoutCodecs<Options<Uint8Array, Uint8Array>>,
+): Network<Uint8Array, Uint8Array>;
 /**
  * The network adapter of one node. Faults of peers and lost messages are reported to `onEvent`, and
  * never error the stream. An error of `sockets` or of `onEvent`, a command that can't be encoded
@@ -68,12 +77,11 @@ export type { OpenedSocket, PeerSocket, WebsocketNetworkOptions } from './option
  * });
  * ```
  */
+export function websocketNetwork<C, S>(options: Options<C, S>): Network<C, S>;
 export function websocketNetwork<C, S>(
-  options: Omit<WebsocketNetworkOptions<C, S>, 'snapshots'> & {
-    /** The codec that the store has. For the files of `saveAndLoad`, pass `store.snapshots`. */
-    readonly snapshots: Codec<S> | SnapshotStore<S>;
-  },
-): OperatorFunction<NetworkAction<C, S>, NetworkInput<C, S>> {
+  given: Options<C, S> | WithoutCodecs<Options<C, S>>,
+): Network<C, S> {
+  const options = withCodecs<Options<C, S>>(given);
   warnOfExtensions();
   const defaulted = settingsOf({ ...options, snapshots: snapshotStoreOf(options.snapshots) });
   return withWarnings(defaulted, silenceCauses, (reports) => networkOnSockets(defaulted, reports));
@@ -82,22 +90,24 @@ export function websocketNetwork<C, S>(
 function networkOnSockets<C, S>(
   defaulted: Defaulted<C, S>,
   { onEvent, onUnsendable }: Reports,
-): OperatorFunction<NetworkAction<C, S>, NetworkInput<C, S>> {
+): Network<C, S> {
   const { commands, maxFrameBytes } = defaulted;
   const codec = withoutClusterId(socketCodec(commands));
-  return networkOperator({ codec, maxFrameBytes, onEvent }, (report) => {
+  // The connection and the handshake each have this limit.
+  const streams = new SocketStreams(2 * defaulted.handshakeTimeoutMs);
+  const network = networkOperator<C, S>({ codec, maxFrameBytes, onEvent }, (report) => {
     const end$ = new Subject<never>();
     const end = (): void => end$.error(runsTwice(defaulted.id));
     const run = defaulted.lineage ? null : { describe: startRun(defaulted.scheduler), end };
     const settings: Settings<C, S> = { ...defaulted, report, run };
     const receiver = new SnapshotReceiver(settings.snapshots, settings.maxSnapshotBytes);
     return {
-      ...peerLinks(settings),
+      ...peerLinks(settings, streams),
       transfer: (install) => transferSnapshot(install, settings, onUnsendable),
       input$: new Observable((subscriber) => {
         const group = new Group(settings, defaulted, subscriber);
         const input$ = settings.sockets.pipe(
-          mergeMap(acceptor(group, settings, receiver)),
+          mergeMap(acceptor(group, settings, receiver, streams)),
           finalize(() => void receiver.close().catch(() => undefined)),
         );
         subscriber.add(joinServer(group));
@@ -106,6 +116,7 @@ function networkOnSockets<C, S>(
       }),
     };
   });
+  return Object.assign(network, { streams });
 }
 
 const silenceCauses =
@@ -118,7 +129,10 @@ function snapshotStoreOf<S>(given: Codec<S> | SnapshotStore<S>): SnapshotStore<S
 }
 
 /** One connection per peer, which is replaced when its address or this node's cluster changes. */
-function peerLinks<C, S>(settings: Settings<C, S>): Pick<Transport<C, S>, 'send' | 'close'> {
+function peerLinks<C, S>(
+  settings: Settings<C, S>,
+  streams: SocketStreams,
+): Pick<Transport<C, S>, 'send' | 'close'> {
   const links = new Map<NodeId, PeerLink>();
   let clusterId: number | undefined;
   const closeLinks = (): void => {
@@ -144,6 +158,7 @@ function peerLinks<C, S>(settings: Settings<C, S>): Pick<Transport<C, S>, 'send'
     const link = linkTo(to);
     if (typeof link === 'object') link.connect();
   });
+  const attached = streams.attach(settings, () => clusterId);
   return {
     send: (to, bytes, message) => {
       if (message.clusterId !== clusterId) closeLinks();
@@ -157,6 +172,7 @@ function peerLinks<C, S>(settings: Settings<C, S>): Pick<Transport<C, S>, 'send'
     },
     close: () => {
       connecting.unsubscribe();
+      attached.unsubscribe();
       closeLinks();
     },
   };
