@@ -4,7 +4,7 @@
  *
  *     memoryNetwork({ link: (from, to) => pipe(loss(0.1), latency({ minimumMs: 5 })) })
  */
-import type { MonoTypeOperatorFunction, OperatorFunction, SchedulerLike } from 'rxjs';
+import type { MonoTypeOperatorFunction, SchedulerLike } from 'rxjs';
 import {
   asyncScheduler,
   filter,
@@ -13,6 +13,7 @@ import {
   ignoreElements,
   map,
   mergeMap,
+  NEVER,
   Observable,
   of,
   startWith,
@@ -27,13 +28,17 @@ import type { NodeId } from '../../lib/position.js';
 import { dropAfterDiagram } from '../clock/diagram-end.js';
 import { classLostInClone } from '../codec/lost-class.js';
 import { copyIfOffered, loadableStates, savedData } from '../codec/sealed-state.js';
-import { type InstallSnapshot, transfers } from './network.js';
+import { ChannelStreams, type StreamFrame } from './channel/streams.js';
+import { type InstallSnapshot, type Network, transfers } from './network.js';
 
-/** What one node sends to another, as the input that the receiver will get. */
+/**
+ * What one node sends to another: the input that the receiver will get, or a `stream` frame with
+ * the requests that one `customReplica` sends to another.
+ */
 export interface Packet<C = unknown, S = unknown> {
   readonly from: NodeId;
   readonly to: NodeId;
-  readonly input: Exclude<NetworkInput<C, S>, { readonly type: 'snapshotSent' }>;
+  readonly input: Exclude<NetworkInput<C, S>, { readonly type: 'snapshotSent' }> | StreamFrame;
 }
 
 export interface MemoryNetworkOptions<C = unknown, S = unknown> {
@@ -47,7 +52,7 @@ export interface MemoryNetworkOptions<C = unknown, S = unknown> {
 
 export interface MemoryNetwork<C = unknown, S = unknown> {
   /** The network adapter of one node. A node may restart, but not run twice at a time. */
-  node(id: NodeId): OperatorFunction<NetworkAction<C, S>, NetworkInput<C, S>>;
+  node(id: NodeId): Network<C, S>;
 }
 
 /**
@@ -81,7 +86,8 @@ export function memoryNetwork<C = unknown, S = unknown>(
   options: MemoryNetworkOptions<C, S> = {},
 ): MemoryNetwork<C, S> {
   const { link = () => identity } = options;
-  const inboxes = new Map<NodeId, Pick<Subject<NetworkInput<C, S>>, 'next'>>();
+  const inboxes = new Map<NodeId, (packet: Packet<C, S>) => void>();
+  let streamIds = 0;
   let hasWarned = false;
   const onLost = (name: string): void => {
     if (hasWarned) return;
@@ -97,10 +103,10 @@ export function memoryNetwork<C = unknown, S = unknown>(
       map((packet) =>
         packet.input.type === 'received' ? cloneMessage(packet) : cloneSnapshot(packet, onLost),
       ),
-      tap((packet) => inboxes.get(packet.to)?.next(packet.input)),
+      tap((packet) => inboxes.get(packet.to)?.(packet)),
       ignoreElements(),
     );
-  const node = (id: NodeId) => (action$: Observable<NetworkAction<C, S>>) =>
+  const run = (id: NodeId, streams: ChannelStreams, action$: Observable<NetworkAction<C, S>>) =>
     new Observable<NetworkInput<C, S>>((inbox) => {
       if (inboxes.has(id)) {
         inbox.error(new Error(`node ${JSON.stringify(id)} already runs on this network`));
@@ -109,9 +115,18 @@ export function memoryNetwork<C = unknown, S = unknown>(
       const packet$ = new Subject<Packet<C, S>>();
       const install$ = new Subject<InstallSnapshot<C, S>>();
       const fail = (error: unknown): void => inbox.error(error);
-      inboxes.set(id, inbox);
+      inboxes.set(id, ({ from, input }) =>
+        input.type === 'stream' ? streams.onFrame(from, input) : inbox.next(input),
+      );
+      const detach = streams.attach({
+        hasRoomFor: (to) => to !== id && inboxes.has(to),
+        nextAsk: () => (streamIds += 1),
+        progress$: NEVER,
+        sendInOrder: (to, frame) => (packet$.next(packetOf(id, to, frame)), true),
+      });
       inbox.add(() => {
         inboxes.delete(id);
+        detach();
         packet$.complete();
       });
       const messages = packet$
@@ -137,7 +152,13 @@ export function memoryNetwork<C = unknown, S = unknown>(
         action$.pipe(tap(route)).subscribe({ error: fail, complete: () => inbox.complete() }),
       );
     });
-  return { node };
+  return {
+    node(id) {
+      const streams = new ChannelStreams();
+      const network: Network<C, S> = (action$) => run(id, streams, action$);
+      return Object.assign(network, { streams });
+    },
+  };
 }
 
 /** Leaves only the entries to `structuredClone`, which is slow for the many heartbeats. */

@@ -158,7 +158,7 @@ export interface CustomReplicaOptions<State, Command, Result>
   /** The node closes it when it has stopped. It holds each snapshot as one byte array. */
   readonly store: Store<Uint8Array, Uint8Array> | Promise<Store<Uint8Array, Uint8Array>>;
   /**
-   * Lets followers forward on a `channelNetwork` that has operators around it. On all nodes, write
+   * Lets followers forward on a network that has operators around it. On all nodes, write
    * `network: pipe(tap(log), network), streams: network.streams`. Forwarded requests go around
    * those operators, also around one that filters or encrypts. Default: the `streams` of `network`.
    */

@@ -159,9 +159,8 @@ export interface NodeOptions {
    */
   readonly scheduler?: SchedulerLike | null | undefined;
   /**
-   * Connects to another node. Default: over the channels of a `channelNetwork`. On another
-   * network, requests to a follower reject with NotLeader, and a new version of the reducer is
-   * activated only in a cluster of one node.
+   * Connects to another node. Default: over the network, if it is one of rxraft. On another
+   * network, requests to a follower reject with NotLeader, and the option `previous` is refused.
    */
   readonly connect?: ((leader: NodeId) => Promise<Connection<NodeRequest, NodeAnswer>>) | undefined;
   /** Ends the `patienceMs` for a leader. Default: whether the connection to it has closed. */

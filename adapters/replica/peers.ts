@@ -5,8 +5,9 @@
 import { catchError, defaultIfEmpty, defer, finalize, forkJoin, map, of, switchMap } from 'rxjs';
 import { uniqueNodes } from '../../lib/cluster-config.js';
 import type { NodeId } from '../../lib/position.js';
-import { observablePromise } from '../clock/virtual-time.js';
+import { observablePromise, promiseOf } from '../clock/virtual-time.js';
 import type { Connection } from '../rpc/connection.js';
+import { CannotForward } from '../rpc/forwarding.js';
 import type { Members } from './formats.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from './protocol.js';
 import type { ReplicaStatus } from './status.js';
@@ -32,6 +33,15 @@ export function askMembers({ id, config }: ReplicaStatus, connect: Connect): Pro
     map((statuses) => new Map(others.map((each, at) => [each, statuses[at] ?? null]))),
   );
   return observablePromise(members$);
+}
+
+export const withoutStreams =
+  "its network carries only the messages of Raft. Use one of rxraft's networks, with the option " +
+  '`streams: network.streams` if it has operators around it';
+
+/** The `Connect` of a node whose network has no streams. */
+export function noConnection(): Promise<never> {
+  return promiseOf((opening) => opening.reject(new CannotForward(withoutStreams)));
 }
 
 export function noAnswer(): Promise<null> {

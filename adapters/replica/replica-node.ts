@@ -34,7 +34,7 @@ import type { RecentCommands } from './recent-commands.js';
 import { ReplicatedState } from './state/replicated-state.js';
 import { NotLeader } from '../errors.js';
 import { buildNode } from './node.js';
-import { askMembers, noAnswer } from './peers.js';
+import { askMembers, noAnswer, noConnection } from './peers.js';
 import { validateStateOptions } from './state/node-state.js';
 import type { StatusReport } from './status-report.js';
 import { nodeStatusOf, reportOf } from './status-report.js';
@@ -243,8 +243,4 @@ function addressesIn(replicated: ReplicatedState): Addresses {
     addressOf: (id) => replicated.addresses.get(id),
     askStatus: noAnswer,
   };
-}
-
-function noConnection(): Promise<never> {
-  return Promise.reject(new Error('no way to other nodes'));
 }

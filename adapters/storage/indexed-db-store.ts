@@ -3,15 +3,16 @@
  * A Web Lock ensures that only one page or worker has a database open.
  * A browser can delete the database: see "Keep the data" in docs/guides/operator.md.
  */
-import { validateNodeId } from '../../lib/cluster-config.js';
-import { ConfigError } from '../../lib/config.js';
 import type { NodeId } from '../../lib/position.js';
-import type { Codec } from '../codec/values.js';
+import type { Codec, WithoutCodecs } from '../codec/values.js';
+import { withCodecs } from '../codec/values.js';
 import { errorOf } from './browser-errors.js';
 import type { KeyValueBackend } from './durable-store.js';
 import { openStore } from './durable-store.js';
 import { released } from './group-commit.js';
 import { lockingOpenings } from './locking.js';
+import type { WithId } from './owner.js';
+import { ownerIn } from './owner.js';
 import { damaged } from './records.js';
 import type { Store } from './store.js';
 import { StoreError } from './store.js';
@@ -51,6 +52,13 @@ type Key = Uint8Array<ArrayBuffer>;
 
 const recordsPerRead = 128;
 
+type Given<C, S> =
+  WithId<IndexedDbStoreOptions<C, S>> | WithId<WithoutCodecs<IndexedDbStoreOptions<C, S>>>;
+
+/** The store of a `customReplica`, in a browser. It holds bytes, so it needs no codecs. */
+export function indexedDbStore(
+  options: WithId<WithoutCodecs<IndexedDbStoreOptions<Uint8Array, Uint8Array>>>,
+): Promise<Store<Uint8Array, Uint8Array>>;
 /**
  * Opens a database and durably increments its generation. Rejects with a StoreError if it can't be
  * opened or is not complete (see `StoreFault`), and leaves the data unchanged. Rejects with a
@@ -71,7 +79,7 @@ const recordsPerRead = 128;
  * const { recovered, storage } = await indexedDbStore({
  *   database: 'counter a',
  *   cluster: 'counter',
- *   node: 'a',
+ *   id: 'a',
  *   commands: valueCodec<readonly number[]>(),
  *   snapshots: valueCodec<number>(),
  * });
@@ -79,15 +87,17 @@ const recordsPerRead = 128;
  * loop(core, { ...others, storage }).subscribe();
  * ```
  */
-export function indexedDbStore<C, S>(options: IndexedDbStoreOptions<C, S>): Promise<Store<C, S>> {
+export function indexedDbStore<C, S>(
+  options: WithId<IndexedDbStoreOptions<C, S>>,
+): Promise<Store<C, S>>;
+export function indexedDbStore<C, S>(options: Given<C, S>): Promise<Store<C, S>> {
   const opening = open(options);
   lockingOpenings.add(opening);
   return opening;
 }
 
-async function open<C, S>(options: IndexedDbStoreOptions<C, S>): Promise<Store<C, S>> {
-  const fault = validateNodeId(options.node);
-  if (fault !== null) throw new ConfigError('node', fault);
+async function open<C, S>(given: Given<C, S>): Promise<Store<C, S>> {
+  const options = withCodecs<IndexedDbStoreOptions<C, S>>({ ...given, node: ownerIn(given) });
   const where = `database ${JSON.stringify(options.database)}`;
   await released(where);
   const lock = await holdLock(`rxraft ${options.database}`, where, options.waitMs ?? 1000);

@@ -190,7 +190,7 @@ describe('a follower of customReplica on a channelNetwork', () => {
     expect([await add(), leader.state]).toEqual(['NotLeader', 0]);
   });
 
-  it('refuses other `streams` than those of a channelNetwork', () => {
+  it('refuses other `streams` than those of a network', () => {
     const network = memoryNetwork<Uint8Array, Uint8Array>().node('a');
     const options = { ...counter, id: 'a', initialVoters, network, streams: network as never };
     expect(() => customReplica({ ...options, store: memoryStore() })).toThrow('network.streams');

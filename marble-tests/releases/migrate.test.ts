@@ -176,11 +176,11 @@ describe.each(writers)('written by %s', (number, writer) => {
     const nodes = { a: (await freeAddresses(1)).join() };
     const common = { id: 'a', initialVoters: ['a'], onWarning: () => undefined };
     const bare = { ...common, network: ignoreElements() };
-    const open = home === 'IndexedDB' ? writer.indexedDbStore : writer.levelStore;
+    const open = () => (home === 'IndexedDB' ? writer.indexedDbStore(at) : writer.levelStore(at));
     const before =
       home === 'replica()'
         ? writer.replica({ ...common, ...program, nodes, folder })
-        : writer.bareReplica({ ...bare, ...program, store: open(at) });
+        : writer.bareReplica({ ...bare, ...program, store: open() });
     await use(before);
     await before.stop();
     if (home !== 'IndexedDB') await migrate(folder);

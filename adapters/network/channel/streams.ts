@@ -29,8 +29,13 @@ export interface PeerStreams {
   open(to: NodeId): PeerStream | 'outdated' | null;
 }
 
-type Sender = Pick<PacedSender<unknown>, 'hasRoomFor' | 'nextAsk' | 'progress$' | 'sendInOrder'>;
-type StreamFrame = Extract<Content, { readonly type: 'stream' }>;
+export type StreamFrame = Extract<Content, { readonly type: 'stream' }>;
+
+interface Sender extends Pick<PacedSender<unknown>, 'hasRoomFor' | 'nextAsk'> {
+  readonly progress$: Observable<NodeId>;
+  /** Returns false if the frame was dropped. */
+  sendInOrder(to: NodeId, frame: StreamFrame): boolean;
+}
 
 /** A peer that crashes does not close its streams. Beyond this number, the oldest is closed. */
 const maxStreams = 256;

@@ -207,6 +207,8 @@ export class LocalClient {
     if (hasNoLeader && fault !== null) return this.endedError();
     const error = failureError(failure, leader$.value);
     if (hasNoLeader && isOutside$.value) error.message = `${current.id} ${notMemberNotice}`;
+    // Forwarding repeats a request that a former leader refuses, so this is its own refusal.
+    if (failure.type === 'refused' && failure.reason === 'notLeader') error.message = failure.text;
     return error;
   }
 

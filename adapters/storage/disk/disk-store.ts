@@ -3,14 +3,16 @@
  * is one write with one sync.
  */
 import { resolve } from 'node:path';
-import { validateNodeId } from '../../../lib/cluster-config.js';
-import { ConfigError, recoveredOf } from '../../../lib/config.js';
+import { recoveredOf } from '../../../lib/config.js';
 import type { LogPosition, NodeId } from '../../../lib/position.js';
 import { comparePositions, origin, samePosition } from '../../../lib/position.js';
 import { warnOfExtensions } from '../../codec/extensions.js';
 import { decodeApart } from '../../codec/isolation.js';
-import type { Codec } from '../../codec/values.js';
+import type { Codec, WithoutCodecs } from '../../codec/values.js';
+import { withCodecs } from '../../codec/values.js';
 import { released, storeOf } from '../group-commit.js';
+import type { WithId } from '../owner.js';
+import { ownerIn } from '../owner.js';
 import { damaged } from '../records.js';
 import type { SnapshotStore } from '../../codec/snapshot-store.js';
 import type { CommandReader, Store } from '../store.js';
@@ -93,6 +95,10 @@ export interface DiskStore<C, S = SnapshotFile> extends Store<C, S> {
   readonly isOfReplica?: () => Promise<boolean>;
 }
 
+/** The store of a `customReplica`, on disk. It holds bytes, so it needs no codecs. */
+export function diskStore(
+  options: WithId<WithoutCodecs<DiskStoreOptions<Uint8Array>>>,
+): Promise<DiskStore<Uint8Array, Uint8Array>>;
 /**
  * Opens a folder and durably increments its generation. Rejects with a StoreError if it can't be
  * opened or is not complete (see `StoreFault`), and leaves the data unchanged.
@@ -115,7 +121,7 @@ export interface DiskStore<C, S = SnapshotFile> extends Store<C, S> {
  * const { recovered, storage } = await diskStore({
  *   folder: 'data/a',
  *   cluster: 'counter',
- *   node: 'a',
+ *   id: 'a',
  *   commands: valueCodec<readonly number[]>(),
  *   snapshots: valueCodec<number>(),
  * });
@@ -124,7 +130,7 @@ export interface DiskStore<C, S = SnapshotFile> extends Store<C, S> {
  * ```
  */
 export function diskStore<C, S = SnapshotFile>(
-  options: DiskStoreOptions<C> & { readonly snapshots: Codec<S> },
+  options: WithId<DiskStoreOptions<C>> & { readonly snapshots: Codec<S> },
 ): Promise<DiskStore<C, S>>;
 /**
  * Opens a folder and durably increments its generation. Rejects with a StoreError if it can't be
@@ -133,10 +139,11 @@ export function diskStore<C, S = SnapshotFile>(
  * Without the codec `snapshots`, a snapshot is a file that `saveAndLoad` writes in pieces. That
  * suits large states, but only `websocketNetwork` can send such a file.
  */
-export function diskStore<C>(options: DiskStoreOptions<C>): Promise<DiskStore<C>>;
-export async function diskStore<C, S>(options: Options<C, S>): Promise<DiskStore<C, S>> {
-  const fault = validateNodeId(options.node);
-  if (fault !== null) throw new ConfigError('node', fault);
+export function diskStore<C>(options: WithId<DiskStoreOptions<C>>): Promise<DiskStore<C>>;
+export async function diskStore<C, S>(
+  given: WithId<Options<C, S>> | WithId<WithoutCodecs<Options<C, S>>>,
+): Promise<DiskStore<C, S>> {
+  const options = withCodecs<Options<C, S>>({ ...given, node: ownerIn(given) });
   warnOfExtensions();
   const folder = resolve(options.folder);
   await released(folder);

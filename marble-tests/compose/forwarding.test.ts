@@ -1,0 +1,130 @@
+/** What a `customReplica` does on a network with streams for requests, and on one without. */
+import { BehaviorSubject, catchError, identity, map, of, pipe, Subject } from 'rxjs';
+import { switchMap, timer, zip } from 'rxjs';
+import { TestScheduler } from 'rxjs/testing';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { latency, memoryNetwork, partition } from '../../adapters/network/memory-network.js';
+import type { CustomReplicaOptions } from '../../adapters/reducer/custom-replica.js';
+import { ConfigError, customReplica, NotLeader } from '../../adapters/reducer/custom-replica.js';
+import { memoryStore } from '../../adapters/storage/memory-store.js';
+import { busNetwork } from '../../examples/bus-network.js';
+
+type Options = CustomReplicaOptions<number, number, number>;
+type Bytes = Uint8Array;
+
+const ids = ['a', 'b', 'c'];
+const counter = {
+  initialState: 0,
+  reducer: (sum: number, by: number) => ({ state: sum + by, result: sum + by }),
+};
+const doubling = {
+  initialState: 0,
+  reducer: (sum: number, by: number) => ({ state: sum + 2 * by, result: sum + 2 * by }),
+  version: 2,
+};
+
+const diagram = (draw: Parameters<TestScheduler['run']>[0]) =>
+  new TestScheduler((actual, expected) => expect(actual).toEqual(expected)).run(draw);
+
+const start = (id: string, options: Pick<Options, 'network'> & Partial<Options>) =>
+  customReplica({
+    ...counter,
+    id,
+    initialVoters: ids,
+    priority: id === 'a' ? 1 : 'never',
+    store: memoryStore(),
+    ...options,
+  });
+
+function ownNetwork() {
+  const bus$: Parameters<typeof busNetwork<Bytes, Bytes>>[1] = new Subject();
+  return (id: string) => busNetwork<Bytes, Bytes>(id, bus$);
+}
+
+describe('a follower', () => {
+  const outcomeOf = (node: ReturnType<typeof start> | undefined) =>
+    timer(3000).pipe(
+      switchMap(() => node?.dispatch$(1) ?? []),
+      catchError((error: unknown) => of(error)),
+    );
+
+  it('on a memoryNetwork forwards a command through the links', () => {
+    diagram(({ expectObservable }) => {
+      const network = memoryNetwork<Bytes, Bytes>({ link: () => latency({ minimumMs: 10 }) });
+      const [, b] = ids.map((id) => start(id, { network: network.node(id) }));
+      // A ping that opens the stream, the command, and its entry each take a round trip.
+      expectObservable(outcomeOf(b), '^ 9s !').toBe('3s 60ms (r|)', { r: 1 });
+    });
+  });
+
+  it('on a memoryNetwork sends no command around a link that is cut', () => {
+    diagram(({ expectObservable }) => {
+      const cut$ = new BehaviorSubject(false);
+      const network = memoryNetwork<Bytes, Bytes>({
+        link: (from) => (from === 'b' ? partition(cut$) : identity),
+      });
+      const [a, b] = ids.map((id) => start(id, { network: network.node(id) }));
+      timer(2999).subscribe(() => cut$.next(true));
+      const outcome$ = zip(outcomeOf(b), timer(20_000)).pipe(
+        map(([error]) => [error instanceof NotLeader, a?.state]),
+      );
+      expectObservable(outcome$, '^ 29s !').toBe('20s (r|)', { r: [true, 0] });
+    });
+  });
+
+  it("on a user's network says at once that it can't forward, and names the leader", () => {
+    diagram(({ expectObservable }) => {
+      const network = ownNetwork();
+      const [a, b] = ids.map((id) => start(id, { network: network(id) }));
+      const message = expect.stringMatching(
+        /^b can't forward requests to the leader a: its network carries only the messages of Raft/,
+      ) as string;
+      const error = expect.objectContaining({ name: 'NotLeader', leaderId: 'a', message }) as Error;
+      expectObservable(outcomeOf(b), '^ 9s !').toBe('3s (e|)', { e: error });
+      expectObservable(outcomeOf(a), '^ 9s !').toBe('3s (r|)', { r: 1 });
+    });
+  });
+});
+
+describe('a new version', () => {
+  const replacing = { ...doubling, previous: counter };
+  const wrapped = () => {
+    const network = memoryNetwork<Bytes, Bytes>();
+    return (id: string) => pipe(network.node(id), map(identity));
+  };
+
+  it.each([
+    ["a user's network", ownNetwork, ids],
+    ['a wrapped network without `streams`', wrapped, ids],
+    ["a user's network, for a node that joins", ownNetwork, []],
+  ])('is refused at the start on %s', (_, make, initialVoters) => {
+    const refused = () => start('a', { ...replacing, initialVoters, network: make()('a') });
+    expect(refused).toThrow(ConfigError);
+    expect(refused).toThrow(/version.* would never become active on a: its network carries only/);
+  });
+
+  async function expectDoubling(nodes: ReturnType<typeof start>[]) {
+    for (const node of nodes) onTestFinished(() => node.stop());
+    expect(await nodes[0]?.dispatch(1)).toBe(2);
+  }
+
+  it('runs on a wrapped network with `streams`', () => {
+    const network = memoryNetwork<Bytes, Bytes>();
+    return expectDoubling(
+      ids.map((id) => {
+        const own = network.node(id);
+        return start(id, { ...replacing, network: pipe(own, map(identity)), streams: own.streams });
+      }),
+    );
+  });
+
+  it("runs on a user's network in a cluster of one node", () =>
+    expectDoubling([
+      start('a', { ...replacing, initialVoters: ['a'], network: ownNetwork()('a') }),
+    ]));
+
+  it("runs on a user's network if it has no version to replace", () => {
+    const network = ownNetwork();
+    return expectDoubling(ids.map((id) => start(id, { ...doubling, network: network(id) })));
+  });
+});
