@@ -61,7 +61,7 @@ it.each([
 
 /** The frames of a connection. h: a heartbeat, which names the nodes a and b. */
 const frames: Record<string, Frame> = {
-  h: { node: 'a', leader: 'a', members: ['a', 'b'] },
+  h: { node: 'a', url: 'a', members: ['a', 'b'] },
   A: { cluster: 'new', cursor: 4095, state: initialState },
   1: { ...after(1), command: { type: 'post', text: '1' } },
   2: { ...after(2), command: { type: 'post', text: '2' } },

@@ -1,16 +1,16 @@
 /** Both ends of the feed, without sockets: what a node sends, and how a client resumes. */
 import { concat, defer, filter, map, repeat, retry, share, tap, timeout } from 'rxjs';
 import type { Observable } from 'rxjs';
-import type { AppliedEvent } from 'rxraft/state-machine';
+import type { AppliedEvent } from 'rxraft/replica/custom';
 import type { Command, State } from './model.js';
 
 /** A command, or a marker: the state with exactly the commands up to its cursor. */
 export type Change = { readonly cursor: number } & ({ command: Command } | { state: State });
 
-/** A node that is ready sends this each second. `leader` and `members` are URLs. */
+/** A node that is ready sends this each second. `members` are URLs. */
 export interface Heartbeat {
   readonly node: string;
-  readonly leader: string;
+  readonly url: string;
   readonly members: readonly string[];
 }
 

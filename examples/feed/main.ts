@@ -1,9 +1,9 @@
 /** The command `feed`. */
 import { existsSync, mkdirSync, renameSync } from 'node:fs';
 import { program, type Command } from 'commander';
-import { isMember } from 'rxraft';
+import { ask } from './admin.js';
 import { founders, home, ids, removedFolder, urlOf } from './place.js';
-import { askLeader, leader, running, runNode, start, stop } from './processes.js';
+import { leader, running, runNode, start, stop } from './processes.js';
 import { backUp, createCluster, logEnds, recover, restore } from './recovery.js';
 
 // Other users of this machine can open neither the sockets nor the data.
@@ -17,8 +17,8 @@ async function init(): Promise<void> {
 async function showStatus(): Promise<void> {
   const nodes = await running();
   if (nodes.length === 0) throw new Error('no node runs on this machine');
-  for (const { id, role, isReady, release, validUntil = '', ...status } of nodes) {
-    const health = `${role}, ${isReady ? 'ready' : 'not ready'}, release ${release}, patience ${status.patience}`;
+  for (const { id, role, isReady, version, validUntil = '', ...status } of nodes) {
+    const health = `${role}, ${isReady ? 'ready' : 'not ready'}, version ${version}`;
     console.log(`${id}: ${health}, certificate until ${validUntil}, ${urlOf(id)}`);
     for (const { id: peer, matchIndex, silentHeartbeats } of status.peers) {
       const kind = status.config.nonVoters.includes(peer) ? 'learner' : 'voter';
@@ -39,25 +39,22 @@ async function showPid(id: string): Promise<void> {
   console.log(String(node.pid));
 }
 
-async function add(id: string): Promise<void> {
-  const { config } = await leader();
-  const isUsed = isMember(config, id) || founders.includes(id) || existsSync(removedFolder(id));
+async function replace(voter: string, id: string): Promise<void> {
+  const { config, id: leaderId } = await leader();
+  if (!config.voters.includes(voter)) throw new Error(`${voter} is not a voter`);
+  const isUsed = [...config.voters, ...founders].includes(id) || existsSync(removedFolder(id));
   if (isUsed) throw new Error(`${id} is not a new id`);
-  await askLeader('add', id);
-  console.log(`${id} is a learner`);
-}
-
-async function replace(voter: string, learner: string): Promise<void> {
-  await askLeader('replace', voter, learner);
+  if ((await running([id])).length === 0) await start([id], { areNew: true });
+  await ask(leaderId, 'voters', ...config.voters.map((each) => (each === voter ? id : each)));
   await stop([voter]);
   const folder = `${home}/current/${voter}`;
   mkdirSync(removedFolder(voter), { recursive: true });
   if (existsSync(folder)) renameSync(folder, removedFolder(voter));
-  console.log(`${learner} has replaced ${voter}`);
+  console.log(`${id} has replaced ${voter}`);
 }
 
 async function clear(): Promise<void> {
-  console.log(`Cleared ${await askLeader('clear')} posts`);
+  console.log(`Cleared ${await ask((await leader()).id, 'clear')} posts`);
 }
 
 function known(id: string): string {
@@ -82,11 +79,10 @@ command('leader', 'wait for a leader, and print its id', async () =>
   console.log((await leader()).id),
 );
 command('pid <id>', 'print the process id of a node', showPid);
-command('add <id>', 'add a learner', (id: string) => add(known(id)));
-command('replace <voter> <learner>', 'swap a voter for a learner', (old: string, id: string) =>
+command('replace <voter> <id>', 'start a node that replaces a voter', (old: string, id: string) =>
   replace(known(old), known(id)),
 );
-command('backup <file>', "save the leader's state", backUp);
+command('backup <file>', 'save the state', backUp);
 command('restore <file> <a,b,c>', 'make a cluster from a backup', (file: string, voters: string) =>
   restore(file, list(voters)),
 );

@@ -27,7 +27,11 @@ export function reducerOf(release: number) {
     if (command.type === 'clear' && release >= 2) {
       return { state: { ...state, latest: [] }, result: state.latest.length };
     }
-    // The only throw. To refuse a known command, return the reason as its result.
     throw new Error(`release ${release} does not know the command ${command.type}`);
   };
+}
+
+export function rulesOf(release: number) {
+  const first = { initialState, reducer: reducerOf(1) };
+  return release < 2 ? first : { initialState, reducer: reducerOf(2), version: 2, previous: first };
 }

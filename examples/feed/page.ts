@@ -1,5 +1,5 @@
-/** The page: applies the feed to its own copy of the state, and sends posts to the leader. */
-import { auditTime, filter, retry, scan, tap } from 'rxjs';
+/** The page: applies the feed to its own copy of the state, and posts to the node that it follows. */
+import { auditTime, exhaustMap, filter, fromEvent, retry, scan, tap } from 'rxjs';
 import { webSocket } from 'rxjs/webSocket';
 import { feedUrl, followFeed, type Frame } from './feed.js';
 import { initialState, reducerOf, type State } from './model.js';
@@ -7,7 +7,7 @@ import { initialState, reducerOf, type State } from './model.js';
 const element = (id: string): HTMLElement => document.getElementById(id) as HTMLElement;
 const input = element('text') as HTMLInputElement;
 const reducer = reducerOf(2);
-let leader = location.origin;
+let nodeUrl = location.origin;
 
 function showBanner(tone: 'live' | 'reconnecting', text: string): void {
   element('banner').dataset['tone'] = tone;
@@ -34,7 +34,7 @@ followFeed([location.origin], (url, after) =>
     tap((frame) => {
       if ('state' in frame) element('markers').textContent = String((markers += 1));
       if ('cursor' in frame) return;
-      leader = frame.leader;
+      nodeUrl = frame.url;
       showBanner('live', `Live from node ${frame.node}`);
     }),
     filter((frame) => 'cursor' in frame),
@@ -49,16 +49,19 @@ followFeed([location.origin], (url, after) =>
   .subscribe(showState);
 
 async function post(text: string): Promise<string> {
-  const response = await fetch(`${leader}/posts`, { method: 'POST', body: text });
+  const signal = AbortSignal.timeout(15_000);
+  const response = await fetch(`${nodeUrl}/posts`, { method: 'POST', body: text, signal });
   if (response.status === 500) throw new Error('the outcome is unknown');
   if (!response.ok) return `Not posted: ${await response.text()}`;
   if (input.value === text) input.value = '';
   return '';
 }
 
-element('form').addEventListener('submit', (event) => {
-  event.preventDefault();
-  void post(input.value)
-    .catch(() => 'No answer. Look whether your post appears before you send it again.')
-    .then((problem) => (element('problem').textContent = problem));
-});
+const noAnswer = 'No answer. Look whether your post appears before you send it again.';
+fromEvent(element('form'), 'submit')
+  .pipe(
+    tap((event) => event.preventDefault()),
+    // A click is ignored while a post is on its way.
+    exhaustMap(() => post(input.value).catch(() => noAnswer)),
+  )
+  .subscribe((problem) => (element('problem').textContent = problem));

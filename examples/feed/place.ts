@@ -1,8 +1,6 @@
 /** Where the nodes listen, and where their files are. Change the hosts to use several machines. */
 import { readlinkSync } from 'node:fs';
-import { byteCodec, valueCodec } from 'rxraft/codec';
 import { diskStore } from 'rxraft/storage/disk';
-import type { State } from './model.js';
 
 export const founders = ['a', 'b', 'c'];
 /** Each node knows the addresses of the spare ids d, e and f from the start. */
@@ -28,7 +26,5 @@ export const currentCluster = (): string => readlinkSync(`${home}/current`);
 /** The folder of a replaced node moves here, so that its id neither starts nor joins again. */
 export const removedFolder = (id: string): string => `${home}/${currentCluster()}-removed/${id}`;
 
-export const codecs = { commands: byteCodec, snapshots: valueCodec<State>() };
-
 export const openStore = (cluster: string, id: string) =>
-  diskStore({ ...codecs, cluster, node: id, folder: `${home}/${cluster}/${id}` });
+  diskStore({ cluster, id, folder: `${home}/${cluster}/${id}` });

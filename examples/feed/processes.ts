@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import type { Server } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { defer, lastValueFrom, retry, throwError, timer } from 'rxjs';
-import { adminServer, ask, type Operations } from './admin.js';
+import { lastValueFrom } from 'rxjs';
+import { adminServer, ask } from './admin.js';
 import { createNode } from './node.js';
 import { currentCluster, ids, pages, peers, socketOf } from './place.js';
 import { webServer } from './web.js';
@@ -17,15 +17,17 @@ function listen(server: Server, address = ''): Promise<unknown> {
 
 /** Runs until SIGTERM. Rejects if the node fails, for example because its disk is full. */
 export async function runNode(id: string): Promise<void> {
-  const node = await createNode(currentCluster(), id, Number(process.env['RELEASE'] ?? 1));
+  const feed = createNode(currentCluster(), id, Number(process.env['RELEASE'] ?? 1));
+  const { node } = feed;
+  for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => void node.stop());
 
-  await listen(node.server, peers.get(id));
-  await listen(webServer(node), pages.get(id));
+  await Promise.all([listen(feed.server, peers.get(id)), node.started]);
+  await listen(webServer(feed), pages.get(id));
   rmSync(socketOf(id), { force: true });
-  adminServer(node).listen(socketOf(id));
+  adminServer(feed).listen(socketOf(id));
 
   await lastValueFrom(node.status$);
-  await node.store.close();
+  await node.stop();
 }
 
 /** The status of each of these nodes that runs on this machine. Rejects if one of them hangs. */
@@ -52,18 +54,8 @@ export const leader = () =>
     (await running()).find(({ role }) => role === 'leader'),
   );
 
-/** Asks again for a minute while the leader changes, or while a learner catches up. */
-export function askLeader<Name extends keyof Operations>(
-  name: Name,
-  ...ids: Parameters<Operations[Name]>
-) {
-  const delay = (error: Error) => (error.cause === 503 ? timer(250) : throwError(() => error));
-  const answer$ = defer(async () => ask((await leader()).id, name, ...ids));
-  return lastValueFrom(answer$.pipe(retry({ count: 240, delay })));
-}
-
 /** Starts nodes in the background, as a supervisor would, and waits until they are ready. */
-export async function start(nodes: string[]): Promise<void> {
+export async function start(nodes: string[], { areNew = false } = {}): Promise<void> {
   const children = nodes.map((id) =>
     spawn(process.execPath, [process.argv[1] ?? '', 'node', id], {
       stdio: ['ignore', 'inherit', 'inherit'],
@@ -72,7 +64,7 @@ export async function start(nodes: string[]): Promise<void> {
   const fault = `${nodes.join(' or ')} is not ready: it needs a majority, and must be a member`;
   await until(fault, async () => {
     if (children.some(({ exitCode }) => exitCode !== null)) throw new Error('a node has ended');
-    const ready = (await running(nodes)).filter(({ isReady }) => isReady);
+    const ready = (await running(nodes)).filter(({ isReady }) => isReady || areNew);
     return children.every((child) => ready.some(({ pid }) => pid === child.pid));
   });
 }

@@ -2,17 +2,17 @@
 import { randomBytes } from 'node:crypto';
 import { mkdir, readFile, rename, symlink, writeFile } from 'node:fs/promises';
 import { comparePositions, lastPosition, origin, type LogPosition } from 'rxraft';
-import { stateCodec, valueCodec } from 'rxraft/codec';
+import { valueCodec } from 'rxraft/codec';
 import { seedStore, type Store } from 'rxraft/storage';
 import { ownerOf } from 'rxraft/storage/disk';
-import type { State } from './model.js';
-import { codecs, currentCluster, home, ids, openStore } from './place.js';
-import { askLeader, running } from './processes.js';
+import { ask } from './admin.js';
+import { currentCluster, home, ids, openStore } from './place.js';
+import { leader, running } from './processes.js';
 
-const backups = valueCodec<{ position: LogPosition; bytes: Uint8Array }>();
+const backups = valueCodec<{ position: LogPosition; data: Uint8Array }>();
 
 export async function backUp(file: string): Promise<void> {
-  const backup = await askLeader('backup');
+  const backup = await ask((await leader()).id, 'backup');
   await writeFile(`${file}.new`, backups.encode(backup), { flush: true });
   await rename(`${file}.new`, file);
   console.log(`${file} has the state at entry ${backup.position.index}`);
@@ -20,8 +20,9 @@ export async function backUp(file: string): Promise<void> {
 
 function decodeBackup(file: string, content: Uint8Array) {
   try {
-    const { position, bytes } = backups.decode(content);
-    return { position, data: stateCodec(codecs.snapshots).decode(bytes) };
+    const { position, data } = backups.decode(content);
+    if (!(data instanceof Uint8Array)) throw new Error('it has no data');
+    return { position, data };
   } catch (error) {
     throw new Error(`${file} is not a backup, or is incomplete: ${String(error)}`);
   }
@@ -62,7 +63,7 @@ export async function logEnds(): Promise<Map<string, LogPosition>> {
 /** The folders of the old cluster stay, and `current` changes last. */
 export async function createCluster(
   voters: string[],
-  seed?: (store: Store<Uint8Array, State>) => Promise<unknown>,
+  seed?: (store: Store<Uint8Array, Uint8Array>) => Promise<unknown>,
 ): Promise<void> {
   const cluster = `feed-${randomBytes(4).toString('hex')}`;
   await mkdir(`${home}/${cluster}`, { recursive: true });

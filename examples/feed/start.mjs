@@ -33,7 +33,7 @@ console.log(`
 Open the page of any node, such as ${url}/, and try this in a second terminal:
 
   alias feed='node examples/feed/dist/main.js'
-  curl -L ${url}/posts -d 'Hello'
+  curl ${url}/posts -d 'Hello'
   kill -9 $(feed pid a)    # the page resumes on another node
   feed start a
   feed help

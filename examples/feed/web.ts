@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import { filter, firstValueFrom, map, merge, timer, withLatestFrom } from 'rxjs';
 import { uniqueNodes } from 'rxraft';
-import { NotLeader, RequestError } from 'rxraft/state-machine';
+import { RequestError } from 'rxraft/replica/custom';
 import { WebSocketServer } from 'ws';
 import { serveFeed } from './feed.js';
 import { maxPostBytes } from './model.js';
@@ -14,19 +14,20 @@ const maxConnections = 256;
 /** More than the 1,000 commands that a client can get at once when it resumes. */
 const maxBufferedBytes = 2 << 20;
 
-type Answer = readonly [status: number, body: string, headers?: Record<string, string>];
+type Answer = readonly [status: number, body: string, type?: string];
 
 const file = (name: string, type: string): Answer => [
   200,
   readFileSync(new URL(name, import.meta.url), 'utf8'),
-  { 'content-type': `${type}; charset=utf-8` },
+  type,
 ];
 
 /** Pages of other sites may neither read nor post. */
 const isAllowed = ({ headers: { origin } }: IncomingMessage): boolean =>
   origin === undefined || ids.map(urlOf).includes(origin.replace('localhost', '127.0.0.1'));
 
-export function webServer({ cluster, id, machine, status$ }: FeedNode): Server {
+export function webServer({ cluster, node }: FeedNode): Server {
+  const { id, status$ } = node;
   const [html, script] = [file('index.html', 'text/html'), file('page.js', 'text/javascript')];
 
   async function post(request: IncomingMessage): Promise<Answer> {
@@ -35,7 +36,7 @@ export function webServer({ cluster, id, machine, status$ }: FeedNode): Server {
       return [400, `a post must have a known length of 1 to ${maxPostBytes} bytes\n`];
     }
     const text = Buffer.concat((await request.toArray()) as Buffer[]).toString();
-    return [200, `${await machine.dispatch({ type: 'post', text })}\n`];
+    return [200, `${await node.dispatch({ type: 'post', text })}\n`];
   }
 
   async function answer(request: IncomingMessage): Promise<Answer> {
@@ -48,11 +49,8 @@ export function webServer({ cluster, id, machine, status$ }: FeedNode): Server {
     return (await firstValueFrom(status$)).isReady ? [200, 'ready\n'] : [503, 'not ready\n'];
   }
 
-  /** Only after 307 and 503 is it safe to send a post again. */
+  /** Only after 503 is it safe to send a post again. */
   function refusal(error: unknown): Answer {
-    if (error instanceof NotLeader && error.leaderId !== null) {
-      return [307, `${error.message}\n`, { location: `${urlOf(error.leaderId)}/posts` }];
-    }
     const isNotApplied = error instanceof RequestError && error.outcome === 'notApplied';
     return [isNotApplied ? 503 : 500, `${String(error)}\n`];
   }
@@ -60,9 +58,9 @@ export function webServer({ cluster, id, machine, status$ }: FeedNode): Server {
   const server = createServer((request, response) => {
     void answer(request)
       .catch(refusal)
-      .then(([status, body, headers]) => {
-        const common = { 'content-type': 'text/plain', 'access-control-allow-origin': '*' };
-        response.writeHead(status, { ...common, ...headers }).end(body);
+      .then(([status, body, type = 'text/plain']) => {
+        response.setHeader('access-control-allow-origin', '*');
+        response.writeHead(status, { 'content-type': `${type}; charset=utf-8` }).end(body);
       });
   });
   server.maxConnections = maxConnections;
@@ -71,13 +69,9 @@ export function webServer({ cluster, id, machine, status$ }: FeedNode): Server {
   const heartbeat$ = timer(0, 1000).pipe(
     withLatestFrom(status$, (_, status) => status),
     filter(({ isReady }) => isReady),
-    map(({ leaderId, config }) => ({
-      node: id,
-      leader: urlOf(leaderId ?? id),
-      members: uniqueNodes(config).map(urlOf),
-    })),
+    map(({ config }) => ({ node: id, url: urlOf(id), members: uniqueNodes(config).map(urlOf) })),
   );
-  const feedAfter = serveFeed(cluster, machine.applied$);
+  const feedAfter = serveFeed(cluster, node.applied$);
 
   // Clients send nothing, and can't fill a buffer with the answers to their pings.
   const limits = { maxPayload: 128, autoPong: false };
