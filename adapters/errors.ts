@@ -297,7 +297,7 @@ export type ChangeRefusalReason =
   | 'unknownNode'
   /** The change would leave no voter that may lead. */
   | 'lastVoter'
-  /** The node did not take over the leadership in time. */
+  /** The node may not lead, or did not take over the leadership in time. */
   | 'notTransferred'
   /** No majority of the new voters answers, so the change could not be completed. */
   | 'noMajority';

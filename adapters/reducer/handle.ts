@@ -10,7 +10,7 @@ import type { ReducerMachine } from './machine.js';
 import { validateRequestId } from '../replica/requests/command-log.js';
 import { purposeIn } from '../replica/requests/purpose.js';
 import { handleOf } from '../replica/handle.js';
-import type { DispatchOptions, Replica, StreamName } from './options.js';
+import type { DispatchOptions, Replica, AddedName } from './options.js';
 import { selectFrom } from './select.js';
 
 const notLoaded = Symbol('not loaded');
@@ -21,7 +21,7 @@ const notLoaded = Symbol('not loaded');
 export function replicaOn<State, Command, Result>(
   started: StartedNode,
   machine: ReducerMachine<State, Command, Result>,
-): Omit<Replica<State, Command, Result>, StreamName> {
+): Omit<Replica<State, Command, Result>, AddedName> {
   const { node } = started;
   const { status$, applied$, loaded$ } = node.tracker;
   const { id } = node.options;

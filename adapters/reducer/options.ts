@@ -4,6 +4,7 @@ import type { Action } from '../../lib/action.js';
 import type { NodeId } from '../../lib/position.js';
 import type { PeerStreams } from '../network/channel/streams.js';
 import type { NodeHandle } from '../replica/handle.js';
+import type { NodeOperations } from '../replica/operations.js';
 import type {
   CommonOptions,
   Devices,
@@ -34,7 +35,7 @@ export interface DispatchOptions {
 }
 
 /** A replicated reducer. Its functions need no `this`: `const { dispatch } = replica(…)`. */
-export interface Replica<State, Command, Result> extends NodeHandle {
+export interface Replica<State, Command, Result> extends NodeHandle, NodeOperations {
   /**
    * The state now, and after each batch of commands, on every node; a follower is a little behind
    * the leader. It begins when the node has `started`. Completes when the node has stopped, errors
@@ -135,8 +136,8 @@ export interface Replica<State, Command, Result> extends NodeHandle {
   readonly action$: Observable<Action>;
 }
 
-/** What only `replica` and `customReplica` add to a node. A room has its own. */
-export type StreamName = 'applied$' | 'action$';
+/** What only `replica` and `customReplica` add to a node. A room has its own streams. */
+export type AddedName = 'applied$' | 'action$' | keyof NodeOperations;
 
 export interface CustomReplica<State, Command, Result> extends Replica<State, Command, Result> {
   /** Answers other nodes and clients, over a transport of your own. */

@@ -12,7 +12,7 @@ import type { StartedNode } from '../replica/replica-node.js';
 import type { Store } from '../storage/store.js';
 import { replicaOn } from './handle.js';
 import type { ReducerMachine } from './machine.js';
-import type { CustomReplica, CustomReplicaOptions, StreamName } from './options.js';
+import type { CustomReplica, CustomReplicaOptions, AddedName } from './options.js';
 import { withInlineSnapshot } from './state/first-snapshot.js';
 import { reducerMachine } from './machine.js';
 import { ofType } from '../../lib/selectors.js';
@@ -23,7 +23,7 @@ export function startCustomReplica<State, Command, Result>(
     Pick<CustomNodeOptions, 'steering' | 'extensions'>,
   Kind?: typeof ReducerMachine,
   onStarted?: (started: StartedNode) => void,
-): Omit<CustomReplica<State, Command, Result>, StreamName> {
+): Omit<CustomReplica<State, Command, Result>, AddedName> {
   for (const name of ['initialVoters', 'store', 'network'] as const) {
     if (options[name] === undefined) throw new ConfigError(name, 'it is missing');
   }

@@ -6,31 +6,35 @@ import { shareNode } from '../../lib/selectors.js';
 import { onEach } from '../replica/duties/duty.js';
 import type { Applied, Machine, Pieces, Service } from '../replica/machine.js';
 import type { NodeView } from '../replica/node-view.js';
+import { operationsOf } from '../replica/operations.js';
 import type { StartedNode } from '../replica/replica-node.js';
 import type { StatusTracker } from '../replica/status.js';
 import { AppliedEvents } from '../state-machine/applied-events.js';
 import type { CommandPosition } from '../state-machine/options.js';
 import { ReducerMachine } from './machine.js';
-import type { Replica, StreamName } from './options.js';
+import type { Replica, AddedName } from './options.js';
 
-type Streams<State, Command, Result> = Pick<Replica<State, Command, Result>, StreamName>;
+type Streams<State, Command, Result> = Pick<
+  Replica<State, Command, Result>,
+  'applied$' | 'action$'
+>;
 
-/** Starts a replica whose `Kind` of machine reports to its streams. */
+/** Starts a replica whose `Kind` of machine reports to its streams, and adds its operations. */
 export function withStreams<
   State,
   Command,
   Result,
-  Handle extends Omit<Replica<State, Command, Result>, StreamName>,
+  Handle extends Omit<Replica<State, Command, Result>, AddedName>,
 >(
   start: (Kind: typeof ReducerMachine, onStarted: (started: StartedNode) => void) => Handle,
-): Handle & Streams<State, Command, Result> {
+): Handle & Pick<Replica<State, Command, Result>, AddedName> {
   let started!: StartedNode;
   const replica = start(ObservedMachine, (node) => (started = node));
   const { machine } = started.node.options;
   ensure(machine instanceof ObservedMachine, () => 'the node runs another kind of machine');
   const streams = machine.streamsOf(started) as Streams<State, Command, Result>;
   // A spread would read `state` once, instead of copying its getter.
-  return Object.assign(replica, streams);
+  return Object.assign(replica, streams, operationsOf(started.node));
 }
 
 /** A reducer machine that reports its commands, and the actions of its node. */

@@ -37,7 +37,7 @@ import { networkOnChannels } from '../network/channel/assemble.js';
 import { channelSettingsOf } from '../network/channel/options.js';
 import type { Link } from '../network/channel/link.js';
 import type { NetworkEvent } from '../network/network.js';
-import type { Replica, StreamName } from '../reducer/options.js';
+import type { Replica, AddedName } from '../reducer/options.js';
 import { startCustomReplica } from '../reducer/start-custom.js';
 import { onEach } from '../replica/duties/duty.js';
 import type { OwnView } from '../replica/duties/own-view.js';
@@ -68,7 +68,7 @@ export interface Settings<State, Command, Result> extends RoomOptions<
 export class RunningMember<State, Command, Result> {
   readonly identity: Identity;
   readonly presence: Presence;
-  readonly replica: Omit<Replica<State, Command, Result>, StreamName>;
+  readonly replica: Omit<Replica<State, Command, Result>, AddedName>;
   /** Emits at least once per tick, from the moment at which the store is read. */
   readonly view$ = new ReplaySubject<RoomView>(1);
   /** Further inputs for the core. */

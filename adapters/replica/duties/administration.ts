@@ -1,6 +1,7 @@
 /** Changes the members and the leader of a cluster that an operator manages. */
 import type { Observable } from 'rxjs';
 import { filter, firstValueFrom, merge, takeUntil, timer } from 'rxjs';
+import { isMember } from '../../../lib/cluster-config.js';
 import type { NodeId } from '../../../lib/position.js';
 import { ChangeRefused, Refused } from '../../errors.js';
 import type { MembershipChange, NodeAnswer, NodeRequest } from '../protocol.js';
@@ -73,6 +74,11 @@ export class Administration {
 
   private async transfer(to: NodeId | null): Promise<NodeAnswer> {
     if (to === this.node.id) return { type: 'membersChanged' };
+    const { config } = this.node.tracker.current;
+    if (to !== null && !isMember(config, to)) {
+      const text = `${to} is not a member: the voters are ${config.voters.join(', ')}`;
+      return { type: 'changeRefused', reason: 'unknownNode', text };
+    }
     try {
       await this.node.log.transferLeadership(to);
       return { type: 'membersChanged' };

@@ -23,7 +23,8 @@ import { unreachable } from '../../rpc/retry.js';
 import { sizeOfItem } from './command-log.js';
 import type { NodeRequests } from './node-requests.js';
 import type { NodeOptions } from '../options.js';
-import type { MembershipChange, NodeAnswer, NodeRequest } from '../protocol.js';
+import type { NodeAnswer, NodeRequest } from '../protocol.js';
+import type { AdministrationRequest } from '../duties/administration.js';
 import { notMemberNotice } from '../duties/membership-check.js';
 import type { OwnWritesOptions } from './own-writes.js';
 import { OwnWrites } from './own-writes.js';
@@ -108,7 +109,7 @@ export class LocalClient {
     this.queue.add(new LocalRequest(this.node, 'read', 0, receiver, wait));
   }
 
-  async change(change: MembershipChange): Promise<void> {
+  async change(change: AdministrationRequest): Promise<void> {
     const answer = await promiseOf<NodeAnswer>((receiver) => this.ask(change, receiver));
     if (answer.type === 'changeRefused') throw new ChangeRefused(answer.reason, answer.text);
   }
@@ -181,7 +182,9 @@ export class LocalClient {
   private attempt(request: NodeRequest, pending: LocalRequest<NodeAnswer>): void {
     const { tracker } = this.node;
     const { role, term } = tracker.current;
-    this.node.requests.answer(request, false, (answer, givenId) => {
+    // Forwarded, a request to step down would depose the next leader.
+    const staysHere = request.type === 'transfer' && request.to === null;
+    this.node.requests.answer(request, staysHere, (answer, givenId) => {
       // A write keeps its room until it is applied here: a renewal waits for that, too.
       if (pending.kind === 'write')
         pending.onAttemptEnd = () => this.window.onAnswer(pending, answer);

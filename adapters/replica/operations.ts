@@ -1,0 +1,61 @@
+/** What the program of a replica does as its operator. A page of a room lacks this file. */
+import { validateNodeId } from '../../lib/cluster-config.js';
+import type { LogIndex, NodeId } from '../../lib/position.js';
+import { promiseOf } from '../clock/virtual-time.js';
+import { CommandFailed, errorMessage, NotApplied, NotLeader } from '../errors.js';
+import type { NodeAnswer } from './protocol.js';
+import type { ReplicaNode } from './replica-node.js';
+
+export interface NodeOperations {
+  /**
+   * Takes a snapshot on this node, which needs no leader, and so shortens its log. Resolves with
+   * the index of the snapshot's last entry when the store has it. Rejects with a RequestError, such
+   * as a NotApplied if the state can't be saved; a retry is always safe.
+   */
+  readonly takeSnapshot: () => Promise<LogIndex>;
+  /**
+   * Makes the voter `to` the leader, from any node, and resolves with the leader. Commands wait
+   * meanwhile. Without `to`, this node gives up its leadership to the most suitable voter, as it
+   * does at `stop()`; a follower then changes nothing. A voter with a higher `priority` takes the
+   * leadership back.
+   *
+   * Rejects with a ChangeRefused: 'unknownNode' if `to` is no member, and 'notTransferred' if it is
+   * no voter, may not lead, or has not taken over in time. Without a leader it rejects with a
+   * RequestError. A retry is always safe.
+   */
+  readonly transferLeadership: (to?: NodeId | null) => Promise<NodeId>;
+}
+
+export function operationsOf(node: ReplicaNode): NodeOperations {
+  return {
+    takeSnapshot: () => takeSnapshot(node),
+    transferLeadership: (to = null) => (to === null ? stepDown(node) : transfer(node, to)),
+  };
+}
+
+async function takeSnapshot({ client }: ReplicaNode): Promise<LogIndex> {
+  await promiseOf<null>((receiver) => client.readStale(receiver));
+  try {
+    const answer = await promiseOf<NodeAnswer>((each) => client.ask({ type: 'snapshot' }, each));
+    return (answer as Extract<NodeAnswer, { type: 'snapshotTaken' }>).index;
+  } catch (error) {
+    // The protocol has one reason for a failed command and a failed snapshot.
+    throw error instanceof CommandFailed ? new NotApplied(errorMessage(error.cause)) : error;
+  }
+}
+
+async function transfer({ client }: ReplicaNode, to: NodeId): Promise<NodeId> {
+  const fault = validateNodeId(to);
+  if (fault !== null) throw new NotApplied(fault);
+  await client.change({ type: 'transfer', to });
+  return to;
+}
+
+async function stepDown({ client, tracker }: ReplicaNode): Promise<NodeId> {
+  await client.change({ type: 'transfer', to: null }).catch((error: unknown) => {
+    if (!(error instanceof NotLeader)) throw error;
+  });
+  const leader = tracker.leader$.value;
+  if (leader === null || leader === tracker.current.id) throw new NotLeader(null);
+  return leader;
+}

@@ -1,0 +1,138 @@
+/** `takeSnapshot` and `transferLeadership` of a replica. */
+import { first } from 'rxjs';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { ChangeRefused, NotApplied, NotLeader } from '../../adapters/errors.js';
+import { memoryStore } from '../../adapters/storage/memory-store.js';
+import type { ReplicaClusterOptions } from '../../adapters/testing/index.js';
+import { outcomeOf, pass, settle } from '../stepped-time.js';
+import { ReplicaCluster } from './replica-cluster.js';
+
+let cluster: ReplicaCluster<number, number, number>;
+
+function start(options: Partial<ReplicaClusterOptions<number, number, number>> = {}): void {
+  cluster = new ReplicaCluster<number, number, number>({
+    initialState: 0,
+    reducer: (sum: number, by: number) => ({ state: sum + by, result: sum + by }),
+    onWarning: () => undefined,
+    ...options,
+  });
+}
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(async () => {
+  await cluster.stop();
+  vi.useRealTimers();
+});
+
+describe('transferLeadership', () => {
+  beforeEach(async () => {
+    start();
+    await settle(cluster.node('a').dispatch(2));
+  });
+
+  it.each([
+    ['a', 'c'],
+    ['b', 'c'],
+    ['c', 'c'],
+    ['a', 'a'],
+    ['b', 'a'],
+  ])('on %s makes %s the leader, and loses no command', async (id, to) => {
+    const { transferLeadership, dispatch } = cluster.node(id);
+    const all = Promise.all([dispatch(1), transferLeadership(to), dispatch(1)]);
+    expect(await settle(all)).toEqual([3, to, 4]);
+    expect((await cluster.leader()).id).toBe(to);
+  });
+
+  it('without a target moves the leadership once, however often it is called', async () => {
+    const { transferLeadership } = cluster.node('a');
+    const leaders: unknown[] = [];
+    cluster.node('a').leader$.subscribe((leader) => leader !== null && leaders.push(leader));
+    const both = Promise.all([transferLeadership(), transferLeadership(null)]);
+    expect(await settle(both)).toEqual(['b', 'b']);
+    expect(await settle(transferLeadership())).toBe('b');
+    await pass(3000);
+    expect(leaders).toEqual(['a', 'b']);
+  });
+
+  it('refuses an unknown node, and an invalid id', async () => {
+    const { transferLeadership } = cluster.node('b');
+    const error = await outcomeOf(transferLeadership('x'));
+    expect(error).toBeInstanceOf(ChangeRefused);
+    expect(error).toMatchObject({
+      reason: 'unknownNode',
+      message: 'x is not a member: the voters are a, b, c',
+    });
+    expect(await outcomeOf(transferLeadership(''))).toBeInstanceOf(NotApplied);
+    expect(await settle(transferLeadership('b'))).toBe('b');
+  });
+
+  it('refuses a learner until it votes', async () => {
+    const { transferLeadership, changeVoters } = cluster.node('a');
+    const called$ = cluster.start('d').leader$.pipe(first(Boolean));
+    called$.subscribe(() => cluster.cut$.next(['d']));
+    changeVoters(['a', 'b', 'c', 'd']).catch(() => undefined);
+    await pass(1000);
+    expect(await outcomeOf(transferLeadership('d'))).toMatchObject({
+      reason: 'notTransferred',
+      message: 'd is not a voter, or has priority never',
+    });
+    cluster.cut$.next([]);
+    await settle(changeVoters(['a', 'b', 'c', 'd']));
+    expect(await settle(transferLeadership('d'))).toBe('d');
+  });
+
+  it('fails for a voter that is cut off, and the leader goes on', async () => {
+    const { transferLeadership, dispatch } = cluster.node('b');
+    cluster.cut$.next(['c']);
+    expect(await outcomeOf(transferLeadership('c'))).toMatchObject({ reason: 'notTransferred' });
+    expect(await settle(dispatch(1))).toBe(3);
+    cluster.cut$.next([]);
+    await pass(1000);
+    expect(await settle(transferLeadership('c'))).toBe('c');
+  });
+
+  it.each([undefined, 'b'])('to %s fails without a leader, and after the stop', async (to) => {
+    const { transferLeadership, stop } = cluster.node('c');
+    cluster.cut$.next(['c']);
+    await pass(3000);
+    expect(await outcomeOf(transferLeadership(to))).toBeInstanceOf(NotLeader);
+    await settle(stop());
+    expect(await outcomeOf(transferLeadership(to))).toEqual(new NotApplied('the node has stopped'));
+  });
+});
+
+describe('takeSnapshot', () => {
+  it.each(['a', 'b'])(
+    'on %s needs no other node, and resolves when the store has it',
+    async (id) => {
+      start();
+      const { dispatch, takeSnapshot, stop } = cluster.node(id);
+      await settle(dispatch(2));
+      cluster.cut$.next([id]);
+      await pass(3000);
+      const index = await settle(takeSnapshot());
+      expect(await settle(takeSnapshot())).toBe(index);
+      await settle(stop());
+      expect(await outcomeOf(takeSnapshot())).toEqual(new NotApplied('the node has stopped'));
+      const store = memoryStore(cluster.disks.get(id));
+      expect(store.recovered.snapshot?.position.index).toBe(index);
+      await store.close();
+      const restarted = cluster.start(id);
+      expect(await settle(restarted.takeSnapshot())).toBe(index);
+      expect(restarted.state).toBe(2);
+    },
+  );
+
+  it('rejects if the state cannot be saved', async () => {
+    // Half of a character can't be encoded.
+    const half = '😀'.slice(1) as unknown as number;
+    start({ reducer: (_, by) => ({ state: by === 13 ? half : by, result: by }) });
+    const { dispatch, takeSnapshot } = cluster.node('a');
+    await settle(dispatch(13));
+    const error = await outcomeOf(takeSnapshot());
+    expect(error).toBeInstanceOf(NotApplied);
+    expect(String(error)).toMatch(/the snapshot can't be written: /);
+    await settle(dispatch(1));
+    expect(await settle(takeSnapshot())).toBeGreaterThan(0);
+  });
+});
