@@ -1,6 +1,16 @@
 /** The status of a node, for health checks and metrics. */
 import type { OperatorFunction } from 'rxjs';
-import { defer, distinctUntilChanged, filter, map } from 'rxjs';
+import {
+  catchError,
+  concat,
+  concatWith,
+  defer,
+  distinctUntilChanged,
+  filter,
+  map,
+  of,
+  throwError,
+} from 'rxjs';
 import type { Action, Role } from './action.js';
 import type { ClusterConfig } from './cluster-config.js';
 import { isMember } from './cluster-config.js';
@@ -48,11 +58,17 @@ export interface PeerStatus {
   readonly silentHeartbeats: number;
 }
 
+interface RefinedLink extends StatusLink {
+  refine?: (status: RaftStatus) => RaftStatus;
+}
+
 /**
  * Emits the status of the node whenever it has changed. An idle cluster whose members answer emits
  * nothing. The status is read from the running node at each action, so a change without an action,
  * such as the answer of a slower follower, shows with the next heartbeat. A node that has ended, or
  * whose timeouts `withoutCandidacy` holds back, has no actions, so its last status stays.
+ * On `action$` of a replica it agrees with `status$`: the node is not ready while it loads its
+ * state, and it ends as a follower without a leader.
  *
  *     -(F)--C----L--h--h--h--h-      F, C, L roleChanged, h a heartbeat, which c does not answer
  *     selectStatus()
@@ -79,19 +95,39 @@ export interface PeerStatus {
 export function selectStatus(): OperatorFunction<Action, RaftStatus> {
   return (action$) =>
     defer(() => {
-      let link: StatusLink | undefined;
+      let link: RefinedLink | undefined;
+      let last: RaftStatus | undefined;
+      const refined = (): RaftStatus | undefined => last && (link?.refine?.(last) ?? last);
+      const final$ = defer(() => of(refined()));
       const read = (action: Action): RaftStatus | undefined => {
         if (action.type === 'roleChanged') link = linkOf(action);
         // A node reports its role before it sets its first timer.
         else if (link === undefined && action.type === 'setElectionTimeout') throw missedRole();
-        return link?.node ? statusOf(link.node) : undefined;
+        if (link?.node) last = statusOf(link.node);
+        return refined();
       };
       return action$.pipe(
         map(read),
+        concatWith(final$),
+        catchError((error: unknown) =>
+          concat(
+            final$,
+            throwError(() => error),
+          ),
+        ),
         filter((status) => status !== undefined),
         distinctUntilChanged(isSameStatus),
       );
     });
+}
+
+/** Lets a whole node add what its core does not know to the statuses of `selectStatus`. */
+export function refineStatus(
+  roleChanged: Action,
+  refine: NonNullable<RefinedLink['refine']>,
+): void {
+  const { statusLink } = roleChanged as { readonly statusLink?: RefinedLink };
+  if (statusLink !== undefined) statusLink.refine = refine;
 }
 
 function linkOf(action: Action): StatusLink {

@@ -82,7 +82,7 @@ export function buildNode<S>(
     parts.commitAwaited$,
   );
   const stored = storedIndexes(recovered);
-  tracker.trackReadiness(() => !saved.isLoading && core.isReady());
+  tracker.track(core, saved);
 
   const input$ = new Subject<Input<Batch, S>>();
   const action$ = new Subject<Action<Batch, S>>();
@@ -141,7 +141,7 @@ export function buildNode<S>(
     }),
     alongside(node, [
       () => progress$,
-      () => onEach(saved.isLoading$, () => tracker.checkReadiness()),
+      () => onEach(saved.isLoading$, () => tracker.refresh()),
       () => onEach(ranked$, setPriority).pipe(takeUntil(stop$)),
       () => snapshotCheck$ ?? EMPTY,
       ...ownDuties,

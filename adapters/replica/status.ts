@@ -15,6 +15,8 @@ import { isMember, noCluster } from '../../lib/cluster-config.js';
 import type { Priority } from '../../lib/config.js';
 import type { Input } from '../../lib/input.js';
 import type { LogIndex, NodeId, Term } from '../../lib/position.js';
+import type { RaftStatus } from '../../lib/status.js';
+import { refineStatus } from '../../lib/status.js';
 import { HealthTracker } from './health.js';
 
 export interface ReplicaStatus {
@@ -23,7 +25,7 @@ export interface ReplicaStatus {
   /** The option of the same name. */
   readonly priority: Priority;
   readonly term: Term;
-  /** The leader of that term, if it is known. */
+  /** Null while the node knows no leader, or its leader has been silent for an election timeout. */
   readonly leaderId: NodeId | null;
   readonly commitIndex: LogIndex;
   /** The state has all log entries up to this index. */
@@ -79,6 +81,12 @@ export interface TrackedStatus extends Readonly<
   readonly isOutside$: Observable<boolean>;
 }
 
+/** What no action reports. */
+interface CoreStatus {
+  readonly isReady: () => boolean;
+  readonly isLeaderAlive: () => boolean;
+}
+
 const stopped = { role: 'follower', leaderId: null, isReady: false } as const;
 
 export class StatusTracker {
@@ -86,7 +94,7 @@ export class StatusTracker {
   readonly status$: BehaviorSubject<ReplicaStatus>;
   /** The last status of the running node. Reading `status$.value` throws once it has an error. */
   current: ReplicaStatus;
-  /** Emits before `status$`. */
+  /** Emits before `status$`. Unlike there, a learner keeps a leader that has become silent. */
   readonly leader$ = new BehaviorSubject<NodeId | null>(null);
   readonly applied$ = new Subject<LogIndex>();
   readonly config$ = new BehaviorSubject<CurrentConfig>({
@@ -114,8 +122,9 @@ export class StatusTracker {
   checksum: StateChecksum | null = null;
   /** On a leader: the members that were too old for an upgrade, or silent, when it asked last. */
   upgradeAwaits: readonly NodeId[] = [];
-  /** `isReady` of the core, and no snapshot is being loaded. */
-  private isNodeReady = (): boolean => false;
+  private core: CoreStatus = { isReady: () => false, isLeaderAlive: () => true };
+  private saved: { readonly isLoading: boolean } = { isLoading: false };
+  private isRetired = false;
   /** The identity of the history. Null until it is applied; then it never changes. */
   readonly history$ = new BehaviorSubject<string | null>(null);
 
@@ -170,8 +179,9 @@ export class StatusTracker {
     switch (action.type) {
       case 'roleChanged': {
         const { role, currentTerm: term, leaderId } = action;
+        refineStatus(action, (status) => this.refine(status));
         if (leaderId !== this.leader$.value) this.leader$.next(leaderId);
-        return this.set({ role, term, leaderId });
+        return this.set({ role, term, leaderId: this.liveLeader });
       }
       case 'configChanged': {
         const { config, index } = action;
@@ -183,17 +193,22 @@ export class StatusTracker {
       case 'committed':
         return this.onCommitted(action.commitIndex);
       default:
-        return this.checkReadiness();
+        return this.refresh();
     }
   }
 
-  /** Calls the function at each action and each change of the status. */
-  trackReadiness(isNodeReady: () => boolean): void {
-    this.isNodeReady = isNodeReady;
+  /** Reads both at each action and each change of the status. */
+  track(core: CoreStatus, saved: { readonly isLoading: boolean }): void {
+    this.core = core;
+    this.saved = saved;
   }
 
-  checkReadiness(): void {
-    if (this.isReady(this.current) !== this.current.isReady) this.set({});
+  refresh(): void {
+    const { current, liveLeader } = this;
+    if (this.isRetired) return;
+    if (liveLeader !== current.leaderId || this.isReady(current) !== current.isReady) {
+      this.set({ leaderId: liveLeader });
+    }
   }
 
   onApplied(appliedIndex: LogIndex, version = 1): void {
@@ -203,7 +218,7 @@ export class StatusTracker {
 
   onLoaded(): void {
     this.isLoaded = true;
-    this.checkReadiness();
+    this.refresh();
     this.loaded$.next(true);
     this.loaded$.complete();
   }
@@ -243,6 +258,7 @@ export class StatusTracker {
 
   /** The node stops: it neither leads nor follows. */
   retire(): void {
+    this.isRetired = true;
     this.leader$.next(null);
     this.status$.next({ ...this.status$.value, ...stopped });
   }
@@ -260,6 +276,22 @@ export class StatusTracker {
 
   private get commitIndex(): LogIndex {
     return this.status$.value.commitIndex;
+  }
+
+  /** The core is ahead of its actions, so it may have stepped down since `roleChanged`. */
+  private get liveLeader(): NodeId | null {
+    const leader = this.leader$.value;
+    return leader === this.id || this.core.isLeaderAlive() ? leader : null;
+  }
+
+  private get hasState(): boolean {
+    return this.isLoaded && !this.saved.isLoading;
+  }
+
+  /** Makes a status of `selectStatus` agree with `status$`. */
+  private refine(status: RaftStatus): RaftStatus {
+    if (this.isRetired) return { ...status, ...stopped, peers: [] };
+    return this.hasState ? status : { ...status, isReady: false };
   }
 
   private onCommitted(commitIndex: LogIndex): void {
@@ -327,12 +359,11 @@ export class StatusTracker {
   /** The core is ahead of its actions, so the status must also show the leader and the member. */
   private isReady({ leaderId, config, isRemoved }: ReplicaStatus): boolean {
     const isFollowing = leaderId !== null && !isRemoved && isMember(config, this.id);
-    return isFollowing && this.isLoaded && this.isNodeReady();
+    return isFollowing && this.hasState && this.core.isReady();
   }
 
   private publish(status: ReplicaStatus): void {
-    const isRunning = this.status$.value === this.current;
     this.current = status;
-    this.status$.next(isRunning ? status : { ...status, ...stopped });
+    this.status$.next(this.isRetired ? { ...status, ...stopped } : status);
   }
 }

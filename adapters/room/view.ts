@@ -36,7 +36,7 @@ export function viewOf(
     isOnline: online.has(each),
   }));
   // A learner starts no election, so its core does not notice that the leader is gone.
-  const followed = tracker.current.leaderId;
+  const followed = tracker.leader$.value;
   const leaderId = followed !== null && online.get(followed)?.isLeader ? followed : null;
   const { index } = tracker.config$.value;
   const leaders = [...online.values()].filter(({ isLeader }) => isLeader);

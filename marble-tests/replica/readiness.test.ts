@@ -41,7 +41,7 @@ it('a node is not ready before it has loaded its state', () => {
   const tracker = new StatusTracker('a');
   const seen: boolean[] = [];
   readinessOf(tracker).subscribe((isReady) => seen.push(isReady));
-  tracker.trackReadiness(() => true);
+  tracker.track({ isReady: () => true, isLeaderAlive: () => true }, { isLoading: false });
   tracker.onAction({ type: 'configChanged', config: clusterOf(['a']), index: 1 });
   tracker.onAction({ type: 'roleChanged', role: 'leader', currentTerm: 1, leaderId: 'a' });
   expect(seen).toEqual([false]);

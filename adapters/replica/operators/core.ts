@@ -4,6 +4,7 @@ import { Observable, tap } from 'rxjs';
 import type { Action } from '../../../lib/action.js';
 import type { Unload } from '../../../lib/config.js';
 import { defaultLimits } from '../../../lib/config.js';
+import { isLeaderAlive } from '../../../lib/election.js';
 import type { Input } from '../../../lib/input.js';
 import { Node } from '../../../lib/node.js';
 import type { LogIndex } from '../../../lib/position.js';
@@ -31,6 +32,7 @@ export interface Core<S> extends Consensus<S> {
   readonly node: Pick<Node<Batch, S>, 'role' | 'log' | 'compactedIndex' | 'peers'>;
   /** As in `RaftStatus`. */
   readonly isReady: () => boolean;
+  readonly isLeaderAlive: () => boolean;
 }
 
 /** For one subscription. Throws a ConfigError. */
@@ -87,7 +89,11 @@ export function coreOf<S>(
       config.entries = null;
       return recorder?.flush;
     });
-  return Object.assign(operator, { node, isReady: () => isReady(node['state']) });
+  return Object.assign(operator, {
+    node,
+    isReady: () => isReady(node['state']),
+    isLeaderAlive: () => isLeaderAlive(node['state']),
+  });
 }
 
 /** Longer commands are recorded by size only. */

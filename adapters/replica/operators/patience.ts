@@ -25,8 +25,8 @@ export class Patience {
   /** How much longer this node tolerates the silence of a peer, beyond its usual timeouts. */
   remainingMs(peer: NodeId | null): number {
     const { options, tracker, silentSince } = this;
-    const { role, term, leaderId } = tracker.current;
-    if (role !== 'follower' || peer === null || peer !== leaderId) return 0;
+    const { role, term } = tracker.current;
+    if (role !== 'follower' || peer === null || peer !== tracker.leader$.value) return 0;
     const limitMs = options.patienceMs(term);
     if (limitMs === 0 || (options.isDown?.(peer) ?? tracker.health.unreachable.includes(peer))) {
       return 0;
@@ -52,7 +52,7 @@ export class Patience {
           clock,
           filter(() => {
             this.silentSince ??= this.scheduler.now();
-            if (this.remainingMs(this.tracker.current.leaderId) === 0) return true;
+            if (this.remainingMs(this.tracker.leader$.value) === 0) return true;
             again$.next({ type: 'setElectionTimeout', role: 'follower' });
             return false;
           }),
@@ -64,7 +64,7 @@ export class Patience {
   onInput(input: Input): void {
     if (input.type !== 'received') return;
     const { type, from } = input.message;
-    if (from !== this.tracker.current.leaderId) return;
+    if (from !== this.tracker.leader$.value) return;
     if (type === 'preVoteCall') this.silentSince = -Infinity;
     else if (type === 'appendEntriesCall') this.silentSince = null;
   }
