@@ -30,6 +30,7 @@ export type { ChangeRefusalReason, Outcome } from '../errors.js';
 export type { CustomReplica, CustomReplicaOptions, Replica } from './options.js';
 export type { Action } from '../../lib/action.js';
 export type { AppliedEvent } from '../state-machine/applied-events.js';
+export type { ReplicaBackup } from '../replica/operations.js';
 export { fromRedux } from './from-redux.js';
 export type { PreviousReducer, VersionedReducer } from './state/versions.js';
 

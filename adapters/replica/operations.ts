@@ -1,10 +1,19 @@
 /** What the program of a replica does as its operator. A page of a room lacks this file. */
 import { validateNodeId } from '../../lib/cluster-config.js';
-import type { LogIndex, NodeId } from '../../lib/position.js';
+import type { LogIndex, LogPosition, NodeId } from '../../lib/position.js';
 import { promiseOf } from '../clock/virtual-time.js';
-import { CommandFailed, errorMessage, NotApplied, NotLeader } from '../errors.js';
-import type { NodeAnswer } from './protocol.js';
+import { packBackup } from '../codec/replica-backup.js';
+import { CommandFailed, errorMessage, NotApplied, NotLeader, RequestError } from '../errors.js';
+import type { NodeAnswer, SnapshotUpdate } from './protocol.js';
 import type { ReplicaNode } from './replica-node.js';
+import { inNewHistory } from './state/new-history.js';
+
+/** Plain data, which survives `structuredClone` and `v8.serialize`, but not JSON. */
+export interface ReplicaBackup {
+  /** The backup has all log entries up to this index. */
+  readonly position: LogPosition;
+  readonly data: Uint8Array;
+}
 
 export interface NodeOperations {
   /**
@@ -24,12 +33,32 @@ export interface NodeOperations {
    * RequestError. A retry is always safe.
    */
   readonly transferLeadership: (to?: NodeId | null) => Promise<NodeId>;
+  /**
+   * A backup from any node, while commands go on. It has each command that was acknowledged before
+   * the call: the state, the active `version`, and the results that a repeated `requestId` gets.
+   * `seedStore` of `rxraft/storage` makes a new cluster from it, of `replica` or `customReplica`.
+   * The backup is in memory as a whole. Rejects as `read` does, and with a NotApplied if the state
+   * can't be saved.
+   *
+   * @example
+   * ```ts
+   * import { writeFile } from 'node:fs/promises';
+   * import { serialize } from 'node:v8';
+   * import type { Replica } from 'rxraft/replica';
+   *
+   * declare const counter: Replica<number, number, number>; // what replica(…) returns
+   *
+   * await writeFile('monday.backup', serialize(await counter.backup()), { flush: true });
+   * ```
+   */
+  readonly backup: () => Promise<ReplicaBackup>;
 }
 
 export function operationsOf(node: ReplicaNode): NodeOperations {
   return {
     takeSnapshot: () => takeSnapshot(node),
     transferLeadership: (to = null) => (to === null ? stepDown(node) : transfer(node, to)),
+    backup: () => backUp(node),
   };
 }
 
@@ -58,4 +87,23 @@ async function stepDown({ client, tracker }: ReplicaNode): Promise<NodeId> {
   const leader = tracker.leader$.value;
   if (leader === null || leader === tracker.current.id) throw new NotLeader(null);
   return leader;
+}
+
+/** Collects what `rxraft backup` would receive. */
+async function backUp(node: ReplicaNode): Promise<ReplicaBackup> {
+  const updates = node.watch({ type: 'backup' }, new AbortController().signal);
+  const pieces: Uint8Array[] = [];
+  let index = 0;
+  try {
+    for await (const update of updates as AsyncIterable<SnapshotUpdate>) {
+      pieces.push(update.piece);
+      index = update.index;
+    }
+  } catch (cause) {
+    if (cause instanceof RequestError) throw cause;
+    throw new NotApplied(`the state can't be saved: ${errorMessage(cause)}`, { cause });
+  }
+  const { term } = node.tracker.current;
+  // All new voters need the same identity, so it is chosen here, not by each call of `seedStore`.
+  return { position: { term, index }, data: await packBackup(inNewHistory(pieces, term + 1)) };
 }

@@ -37,7 +37,7 @@ export interface WatchSource extends ChangeSource {
 /** The node that answers. */
 interface Answering {
   readonly node: Omit<ChangeSource, 'confirm'> & {
-    readonly client: { confirm(receiver: Receiver<null>): void };
+    readonly client: Record<'confirm' | 'read', (receiver: Receiver<null>) => void>;
     readonly tracker: Pick<StatusTracker, 'loaded$'>;
   };
   readonly machine: Machine;
@@ -122,7 +122,7 @@ async function* backupOf(
   node: Answering['node'],
   backup: Answering['backup'],
 ): AsyncGenerator<NodeAnswer> {
-  await readOn(node);
+  await promiseOf((receiver: Receiver<null>) => node.client.read(receiver));
   const head = { type: 'snapshot', index: node.appliedIndex, version: 1 } as const;
   yield* snapshotUpdates(head, backup());
 }

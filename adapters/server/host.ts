@@ -418,10 +418,16 @@ export class HostedNode implements StartedNode {
   }
 }
 
-/** Adds to the error of a damaged folder that the node can get its data from the others. */
+/** Replaces the advice of a store, which is for its direct users, with that for this node. */
 function withHint(error: unknown, folder: string): unknown {
   if (!(error instanceof StoreError)) return error;
   const { reason, location } = error;
+  if (reason === 'version' && error.message.includes('is an encoded state')) {
+    const text =
+      'it has the data of a customReplica or a loop: use another folder. To seed one for this ' +
+      'node, open it with diskStore({ folder, cluster, id, commands: byteCodec })';
+    return new StoreError(reason, location, text, { cause: error });
+  }
   if (reason !== 'damaged' && reason !== 'missing' && reason !== 'gap') return error;
   const text =
     `data is damaged or missing. If other nodes have it, run "rxraft resync --data ${folder}", ` +

@@ -14,9 +14,8 @@ import type { LogIndex, LogPosition, NodeId, Term } from '../../lib/position.js'
 import { writeSnapshot } from '../codec/snapshot-store.js';
 import { byteCodec } from '../codec/values.js';
 import type { Pieces } from '../replica/machine.js';
-import { historyNote } from '../replica/state/notes.js';
-import { headOf, initialSnapshot, packHead } from '../replica/state/snapshot-head.js';
-import { restoredHistory } from '../rpc/history.js';
+import { inNewHistory } from '../replica/state/new-history.js';
+import { initialSnapshot } from '../replica/state/snapshot-head.js';
 import { readAcknowledged } from '../storage/disk/acknowledged.js';
 import { diskStore, ownerOf } from '../storage/disk/disk-store.js';
 import { markAsCopy } from '../storage/disk/copy-detection.js';
@@ -86,19 +85,6 @@ export async function writeNewCluster(options: NewCluster): Promise<void> {
     throw storeErrorOf(folder, error);
   });
   await removePart();
-}
-
-/** Replaces the addresses and the notes of the old cluster with a new identity. */
-async function* inNewHistory(pieces: Pieces, start: Term): AsyncGenerator<Bytes, void> {
-  let isFirst = true;
-  for await (const piece of pieces) {
-    if (isFirst) {
-      const head = headOf(piece);
-      const notes = new Map([[historyNote, restoredHistory(head.notes.get(historyNote), start)]]);
-      yield packHead({ ...head, addresses: new Map(), notes });
-    } else yield piece;
-    isFirst = false;
-  }
 }
 
 /** Removes what an interrupted restore has left, and resolves with the names that remain. */

@@ -12,8 +12,9 @@ import { isSafePosition, origin } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
 import { fingerprintOf } from '../codec/fingerprint.js';
 import { immutableIn } from '../codec/immutable.js';
+import { isReplicaBackup, unpackBackup } from '../codec/replica-backup.js';
 import { lastSeededTerm, shownPosition } from '../codec/shown-position.js';
-import { isSnapshotFile, writeSnapshot } from '../codec/snapshot-store.js';
+import { inlineSnapshots, isSnapshotFile, writeSnapshot } from '../codec/snapshot-store.js';
 import { offerSealOf, seal } from '../codec/state-codec.js';
 import { errorMessage } from '../errors.js';
 import type { DiskStore } from './disk/disk-store.js';
@@ -49,10 +50,13 @@ interface Seed<C, S> {
  * majority of them would go on by itself.
  *
  * The source is one of these:
- * - A backup: the `appliedPosition` of a state machine, and as `data` its `state` of the same
- *   moment. `stateCodec` converts that state to bytes and back. If the state machine has a `save`
- *   of your own, `data` must be what that returns, because `load` gets it. With `saveAndLoad`, it
- *   is the state itself. A `customReplica` has no such backup.
+ * - What `backup()` of a `replica` or a `customReplica` has returned. For a new `customReplica`,
+ *   seed the store that it will get. For a new `replica`, seed its folder as
+ *   `diskStore({ folder, cluster, id, commands: byteCodec })`, with the `cluster` that it will get.
+ * - A backup of a `loop`: the `appliedPosition` of its state machine, and as `data` its `state` of
+ *   the same moment. `stateCodec` converts that state to bytes and back. If the state machine has a
+ *   `save` of your own, `data` must be what that returns, because `load` gets it. With
+ *   `saveAndLoad`, it is the state itself.
  * - After a lost majority, the newly opened store of the node whose last entry has the highest
  *   term, and then the highest index. All its entries are kept, because the lost nodes may have
  *   committed them. Its content stays unchanged. Close it when all voters are seeded. It may be
@@ -98,7 +102,9 @@ export async function seedStore<C, S>(
   const config = configOf(voters);
   requireEmpty(store, source);
   const given = source as Store<C, S> | Backup<S>;
-  const seed = isStore(given) ? await seedOfSurvivor(given, store) : seedOfBackup(given);
+  const seed = isStore(given)
+    ? await seedOfSurvivor(given, store)
+    : await seedOfBackup(given, store);
   const { snapshot, entries } = seed;
   const clusterId = clusterIdOf(config.voters, digestOf(seed));
   await write(store, {
@@ -159,9 +165,9 @@ function requireEmpty<C, S>(store: Store<C, S>, source: unknown): void {
   }
 }
 
-function seedOfBackup<S>(backup: Backup<S>): Seed<never, S> {
-  const { position: given, data } = Object(backup) as Partial<Backup<S>>;
-  if (given === undefined || data === undefined) {
+async function seedOfBackup<C, S>(backup: Backup<S>, store: AnyStore<C, S>): Promise<Seed<C, S>> {
+  const { position: given, data: saved } = Object(backup) as Partial<Backup<S>>;
+  if (given === undefined || saved === undefined) {
     throw new ConfigError('source', 'give an open store, or a backup with position and data');
   }
   const { term, index } = Object(given) as LogPosition;
@@ -172,9 +178,23 @@ function seedOfBackup<S>(backup: Backup<S>): Seed<never, S> {
   }
   // A node that is added later would match such a position, and so never get the snapshot.
   const position = isOfNewNode({ term, index }) ? { term: 1, index: 1 } : { term, index };
+  const data = isReplicaBackup(saved) ? await snapshotOfReplica(saved, store) : saved;
   // As a state machine does for its snapshots, so that stores and networks can copy `immutable`.
   offerSealOf(data, immutableIn(data), seal);
   return { term, snapshot: { position, data }, entries: emptyEntries(position) };
+}
+
+/** A `replica` keeps a snapshot as a file, and a `customReplica` as one byte array. */
+async function snapshotOfReplica<C, S>(
+  data: Uint8Array,
+  { snapshots }: AnyStore<C, S>,
+): Promise<S> {
+  const snapshot = unpackBackup(data);
+  if (snapshot === null) {
+    throw new ConfigError('source', 'the backup is incomplete or damaged: use another one');
+  }
+  const holdsFiles = snapshots !== undefined && Reflect.get(snapshots, 'holdsFiles') === true;
+  return holdsFiles ? writeSnapshot(inlineSnapshots.read(snapshot), snapshots) : (snapshot as S);
 }
 
 /** A new node has an empty log, or only the entry with its `initialVoters`. */

@@ -1,8 +1,10 @@
-/** `takeSnapshot` and `transferLeadership` of a replica. */
-import { first } from 'rxjs';
+/** `takeSnapshot`, `transferLeadership` and `backup` of a replica. */
+import { delay, first, identity } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ChangeRefused, NotApplied, NotLeader } from '../../adapters/errors.js';
-import { memoryStore } from '../../adapters/storage/memory-store.js';
+import type { ReplicaBackup } from '../../adapters/replica/operations.js';
+import { seedStore } from '../../adapters/storage/seed-store.js';
+import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
 import type { ReplicaClusterOptions } from '../../adapters/testing/index.js';
 import { outcomeOf, pass, settle } from '../stepped-time.js';
 import { ReplicaCluster } from './replica-cluster.js';
@@ -122,17 +124,62 @@ describe('takeSnapshot', () => {
       expect(restarted.state).toBe(2);
     },
   );
+});
 
-  it('rejects if the state cannot be saved', async () => {
+describe('backup', () => {
+  /** Replaces the cluster with one node. */
+  async function restoredSum(backup: ReplicaBackup): Promise<number> {
+    const disk = new MemoryDisk<Uint8Array, Uint8Array>();
+    await settle(seedStore(memoryStore(disk), backup, ['z']));
+    await cluster.stop();
+    cluster.disks.set('z', disk);
+    return settle(cluster.start('z').read((sum) => sum));
+  }
+
+  it('on a follower that lags has all that was acknowledged', async () => {
+    start({ link: (_, to) => (to === 'c' ? delay(100) : identity) });
+    await settle(cluster.node('a').dispatch(2));
+    expect(cluster.node('c').state).toBe(0);
+    expect(await restoredSum(await settle(cluster.node('c').backup()))).toBe(2);
+  });
+
+  it('is refused by a leader that is cut off, and after the stop', async () => {
+    start();
+    const { dispatch, backup, stop } = cluster.node('a');
+    await settle(dispatch(2));
+    cluster.cut$.next(['a']);
+    expect(await outcomeOf(backup())).toBeInstanceOf(NotLeader);
+    await settle(cluster.node('b').dispatch(3));
+    cluster.cut$.next([]);
+    const healed = await settle(backup());
+    await settle(stop());
+    expect(await outcomeOf(backup())).toEqual(new NotApplied('the node has stopped'));
+    expect(await restoredSum(healed)).toBe(5);
+  });
+
+  it('waits for room on a busy node', async () => {
+    start({ limits: { maxPending: 4 } });
+    const { dispatch, backup } = cluster.node('a');
+    await settle(dispatch(1));
+    const writes = Promise.all(Array.from({ length: 20 }, () => dispatch(0)));
+    const [taken] = await settle(Promise.all([backup(), writes]));
+    expect(await restoredSum(taken)).toBe(1);
+  });
+});
+
+it.each(['takeSnapshot', 'backup'] as const)(
+  '%s rejects a state that has no bytes',
+  async (name) => {
     // Half of a character can't be encoded.
     const half = '😀'.slice(1) as unknown as number;
     start({ reducer: (_, by) => ({ state: by === 13 ? half : by, result: by }) });
-    const { dispatch, takeSnapshot } = cluster.node('a');
-    await settle(dispatch(13));
-    const error = await outcomeOf(takeSnapshot());
+    const node = cluster.node('a');
+    const save = (): Promise<unknown> => node[name]();
+    await settle(node.dispatch(13));
+    const error = await outcomeOf(save());
     expect(error).toBeInstanceOf(NotApplied);
-    expect(String(error)).toMatch(/the snapshot can't be written: /);
-    await settle(dispatch(1));
-    expect(await settle(takeSnapshot())).toBeGreaterThan(0);
-  });
-});
+    expect(String(error)).toMatch(/can't be (written|saved): /);
+    await settle(node.dispatch(1));
+    await settle(save());
+  },
+);

@@ -46,6 +46,11 @@ export class EncodedFiles<S> extends SnapshotFiles {
     this.states = encodedSnapshots(given ?? valueCodec<S>());
   }
 
+  /** Whether the store was opened without the codec `snapshots`. */
+  get holdsFiles(): boolean {
+    return this.given === undefined;
+  }
+
   createForDigest(digest: string): SnapshotWriter<SnapshotFile> {
     return isFileDigest(digest) ? this.create() : (this.states.create() as SnapshotWriter<never>);
   }
