@@ -3,11 +3,13 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
-import { first, firstValueFrom, lastValueFrom } from 'rxjs';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { first, firstValueFrom, lastValueFrom, ReplaySubject } from 'rxjs';
+import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
+import { WebSocket } from 'ws';
 import { byteCodec } from '../../adapters/codec/values.js';
 import { memoryNetwork } from '../../adapters/network/memory-network.js';
 import { customReplica } from '../../adapters/reducer/custom-replica.js';
+import { observe } from '../../adapters/reducer/observe.js';
 import type { Replica, ReplicaBackup } from '../../adapters/reducer/replica.js';
 import { ConfigError, ReducerVersionError, replica } from '../../adapters/reducer/replica.js';
 import { diskStore } from '../../adapters/storage/disk/disk-store.js';
@@ -136,7 +138,7 @@ it.each<[Kind, Kind]>([
   }
 });
 
-it('a replica on its old folder ends when it meets the restored cluster', async () => {
+it('observers follow a restored replica, and a node on its old folder ends', async () => {
   const [a = '', b = '', c = ''] = await freeAddresses(3);
   const ids = ['a', 'b', 'c'];
   // Both clusters have the same name and addresses.
@@ -151,10 +153,18 @@ it('a replica on its old folder ends when it meets the restored cluster', async 
   const backup = await old.backup();
   await old.dispatch('lost');
   await Promise.all(running.map((node) => node.read(() => null)));
+  const { state$ } = observe([a, b, c], { reducer: firstVersion.reducer, webSocket: WebSocket });
+  const seen$ = new ReplaySubject<Notes>(1);
+  const observing = state$.subscribe(seen$);
+  onTestFinished(() => observing.unsubscribe());
+  const seen = (note: string): Promise<Notes> =>
+    firstValueFrom(seen$.pipe(first((notes) => notes.includes(note))));
+  await seen('lost');
   await stopAll();
   await seed('replica', backup, ids);
   const [restored, , third] = ids.map((id) => run('new', id)) as [Node, Node, Node];
   await restored.dispatch('later');
+  expect(await seen('later')).toEqual(['kept', 'later']);
   await third.stop();
   await expect(lastValueFrom(run('old', 'c').status$)).rejects.toThrow('another history');
   expect(await restored.read((notes) => notes)).toEqual(['kept', 'later']);
