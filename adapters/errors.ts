@@ -171,13 +171,12 @@ export class StateDiffers extends Error {
   constructor(
     readonly index: number,
     fault?: string,
+    remedy = 'start it again on an empty store',
   ) {
     super(
       fault === undefined
         ? `the other nodes have another state at log entry ${index}: the reducer is not ` +
-            'deterministic, or this node ran another program. To get their state, run ' +
-            '"rxraft resync --data FOLDER", and start it again. In a room or a customReplica, ' +
-            'give it an empty store instead'
+            `deterministic, or this node ran another program. To get their state, ${remedy}`
         : `at log entry ${index}, ${fault}. No data is lost: start this node with the reducer ` +
             'and the initialState of that leader. If it has them, the reducer is not deterministic',
     );

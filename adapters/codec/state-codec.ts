@@ -61,7 +61,7 @@ export function stateCodec<S>(codec: Codec<S>): Codec<S> {
       throw refusal(
         `${noImmutable}. If it has one, encode the state of a stateMachine itself, not a copy or ` +
           'an object around it. With a save of your own, encode what that returns as plain data, ' +
-          'or the snapshot.data of a persist action. For a replica, use rxraft backup',
+          'or the snapshot.data of a persist action. For a replica, call its backup()',
       );
     }
   };

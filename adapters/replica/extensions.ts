@@ -35,6 +35,8 @@ export interface Extensions {
   readonly MemberLimits?: typeof MemberLimits;
   /** Only for a node with a port. The log of any other has only what its program proposes. */
   readonly nameHistory?: typeof nameHistory;
+  /** How this node gets the state of the others. Default: on an empty store. */
+  readonly resyncAdvice?: string;
   /** The option `archiver` needs it. */
   readonly archiveDuty?: typeof archiveDuty;
 }

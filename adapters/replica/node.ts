@@ -158,7 +158,7 @@ export function buildNode<S>(
 
 function viewOf<S>(
   parts: NodeParts,
-  { MemberLimits }: Extensions,
+  { MemberLimits, resyncAdvice }: Extensions,
   { log, snapshots }: NodeState<S>,
   core: Core<S>['node'],
 ): Omit<OwnView, 'stored' | 'input$' | 'action$'> {
@@ -178,6 +178,7 @@ function viewOf<S>(
     replicated,
     addresses,
     limits,
+    resyncAdvice,
     isSnapshotAwaited$: snapshots.isAwaited$,
     lastPosition: () => core.log.lastPosition,
     inherited: () => inheritedAfter(log.appliedIndex, core),

@@ -74,9 +74,10 @@ function withHint(cause: string, isSecure: boolean): string {
   if (cause === 'certificate is not yet valid') return `its ${cause}: check the clocks`;
   if (cause.endsWith('certificate purpose')) return 'its certificate lacks the usage serverAuth';
   if (isSecure && /wrong version number|packet length too long/.test(cause)) {
-    return 'this node has no certificates: leave out --certs';
+    return 'this node has no certificates: leave out --certs (the option certs)';
   }
   return !isSecure && cause === 'socket hang up'
-    ? 'the node closed the connection. If it has certificates, this client needs --certs'
+    ? 'the node closed the connection. If it has certificates, this client needs --certs ' +
+        '(the option certs)'
     : cause;
 }

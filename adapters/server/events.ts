@@ -8,7 +8,6 @@ import { conflictNotice, timeoutOption } from './monitoring/verdict.js';
 import { refusalOf } from '../replica/older-members.js';
 import type { DiskEvent } from '../replica/start/disk-check.js';
 import type { SecurityEvent } from './security/security.js';
-import { notMemberNotice } from '../replica/duties/membership-check.js';
 
 /** Events that an operator should see. */
 export type HostEvent =
@@ -53,6 +52,10 @@ export const warningEvents: readonly HostEvent['type'][] = [
   'certsRefused',
   'auditEnded',
 ];
+
+export const notMemberNotice =
+  'is not a member of the cluster: add it with "rxraft add", or with changeVoters on a member. ' +
+  'If it was removed, stop it';
 
 /** The line to print for an event, without the id of the node. Null: print nothing. */
 export function describeEvent(event: HostEvent, folder: string): string | null {
@@ -149,7 +152,7 @@ const unknownToPeer =
 
 function reasonText(reason: string): string {
   if (reason === 'certificate') {
-    return 'its certificate is not for this id. Start each node with its own --certs';
+    return 'its certificate is not for this id. Start each node with its own certificate';
   }
   if (reason === 'cluster') return 'it belongs to another cluster. Check the addresses and --data';
   if (reason === 'replaced') return 'another process has taken over the id. Stop the older one';
@@ -161,5 +164,5 @@ function reasonText(reason: string): string {
     return `the other node does not support protocol ${oldestProtocolVersion}. ${advice}`;
   }
   if (reason !== 'initialVoters') return reason;
-  return 'its initial members differ. Start all nodes of a new cluster with the same --peers';
+  return 'its initial members differ. Give all nodes of a new cluster the same --peers (nodes)';
 }

@@ -123,7 +123,15 @@ export class HostedNode implements StartedNode {
         identity: () => this.identity(address),
         onRequest: (request) => this.metrics.measure(request),
       },
-      { ...clientExtensions, largeData, addresses, MemberLimits, nameHistory, archiveDuty },
+      {
+        ...clientExtensions,
+        largeData,
+        addresses,
+        MemberLimits,
+        nameHistory,
+        archiveDuty,
+        resyncAdvice: resyncAdvice(options.folder),
+      },
     ));
     const { tls } = this.security;
     const others = (this.others = new OtherNodes(options, tls, node, addresses, contacts));
@@ -418,6 +426,10 @@ export class HostedNode implements StartedNode {
   }
 }
 
+function resyncAdvice(folder: string): string {
+  return `run "rxraft resync --data ${folder}", and start this node again`;
+}
+
 /** Replaces the advice of a store, which is for its direct users, with that for this node. */
 function withHint(error: unknown, folder: string): unknown {
   if (!(error instanceof StoreError)) return error;
@@ -430,7 +442,7 @@ function withHint(error: unknown, folder: string): unknown {
   }
   if (reason !== 'damaged' && reason !== 'missing' && reason !== 'gap') return error;
   const text =
-    `data is damaged or missing. If other nodes have it, run "rxraft resync --data ${folder}", ` +
-    'and start this node again. Otherwise restore a backup';
+    `data is damaged or missing. If other nodes have it, ${resyncAdvice(folder)}. ` +
+    'Otherwise restore a backup';
   return new StoreError(reason, location, text, { cause: error });
 }

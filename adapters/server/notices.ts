@@ -3,14 +3,13 @@ import type { Observable } from 'rxjs';
 import { filter, merge } from 'rxjs';
 import type { LogIndex } from '../../lib/position.js';
 import { onEach } from '../replica/duties/duty.js';
-import { notMemberNotice } from '../replica/duties/membership-check.js';
 import type { NodeView } from '../replica/node-view.js';
 import type { NodeAnswer } from '../replica/protocol.js';
 import type { DiskEvent } from '../replica/start/disk-check.js';
 import type { StatusTracker } from '../replica/status.js';
 import type { Failure } from '../rpc/protocol.js';
 import type { HostEvent } from './events.js';
-import { describeEvent } from './events.js';
+import { describeEvent, notMemberNotice } from './events.js';
 import { conflictNotice } from './monitoring/verdict.js';
 
 const priorityNotice = 'leads with priority 0, so no jobs run: if this lasts, use rxraft transfer';

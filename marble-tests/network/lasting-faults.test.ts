@@ -1,6 +1,6 @@
 /** A network without `onEvent` says once why it can't work. Real nodes run on fake timers. */
 import type { Observable } from 'rxjs';
-import { asyncScheduler, defer, filter, map, Subject, tap } from 'rxjs';
+import { asyncScheduler, defer, filter, map, noop, Subject, tap } from 'rxjs';
 import { webSocket } from 'rxjs/webSocket';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
@@ -99,7 +99,7 @@ describe('on a Subject', () => {
     expect(warnings).toEqual([]);
     await pass(60_000);
     expect(warnings).toEqual([
-      expect.stringMatching(/^rxraft: a has had no answer from b for 10 seconds.*relay.*pipe/),
+      expect.stringMatching(/^rxraft: a has had no answer from b for 10 seconds.*subject.*pipe/),
     ]);
     const b = onBus('b');
     await pass(5000);
@@ -198,6 +198,14 @@ it('on a port, a refused snapshot is reported before the leader sends it again',
   start('b', { channels: portsTo({ a: port('b', 'a') }), snapshots: unreadable }, []);
   await pass(15_000);
   expect(warnings).toEqual([expect.stringContaining('b drops what a sends')]);
+});
+
+it('the warning on MessagePorts names neither a relay nor a subject', async () => {
+  vi.useFakeTimers();
+  const channel = { postMessage: noop, addEventListener: noop, removeEventListener: noop };
+  start('a', { channels: portsTo({ b: channel }) });
+  await pass(60_000);
+  expect(warnings).toEqual([expect.stringMatching(/seconds\. Check .* a channel reaches them$/)]);
 });
 
 it(

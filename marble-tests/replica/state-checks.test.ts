@@ -41,7 +41,7 @@ it('a node with another state than the majority ends, and says where', async () 
   await outcomeOf(cluster.node('a').dispatch(5));
   const ended = outcomeOf(lastValueFrom(cluster.node('b').status$));
   await passCheck();
-  const text = expect.stringMatching(/another state at log entry \d+: .*rxraft resync/) as string;
+  const text = expect.stringMatching(/another state at log entry \d+: .*an empty store$/) as string;
   expect(await ended).toMatchObject({ name: 'StateDiffers', message: text });
   expect(await outcomeOf(cluster.node('a').dispatch(5))).toBe(10);
   expect(warnings).toEqual([expect.stringContaining('b has ended')]);

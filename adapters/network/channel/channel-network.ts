@@ -69,13 +69,13 @@ export function channelNetwork<C, S>(
     throw new ConfigError('snapshots', `${text}. Give the store the same codec`);
   }
   const settings = channelSettingsOf({ ...options, snapshots: snapshotCodec(options.snapshots) });
-  return withWarnings(settings, silenceCauses, (reports) => networkOnChannels(settings, reports));
+  const channels = Object(options.channels) as { readonly $silenceCauses?: string };
+  const causes = channels.$silenceCauses ?? silenceCauses;
+  return withWarnings(settings, causes, (reports) => networkOnChannels(settings, reports));
 }
 
-const silenceCauses =
-  'Check that they and the relay run, with the same URL and cluster. Give subjectChannel the ' +
-  "socket itself: the result of a WebSocketSubject's pipe sends nothing, and a socket with a " +
-  "second subscriber can't reconnect";
+/** For `channels` that have no `$silenceCauses` of their own. */
+const silenceCauses = 'Check that they run with the same cluster, and that a channel reaches them';
 
 /**
  * A BroadcastChannel of this name, which connects all tabs and workers of the origin. Each

@@ -80,7 +80,11 @@ export function subjectChannel(
     const data$ = typeof subject === 'function' ? subject() : subject;
     return { data$, send: (text) => data$.next(text) };
   };
-  return socketChannel(connect, options, true);
+  const $silenceCauses =
+    'Check that they run with the same cluster, and that the subject reaches them. Give ' +
+    "subjectChannel the socket itself: the result of a WebSocketSubject's pipe sends nothing, " +
+    "and a socket with a second subscriber can't reconnect";
+  return Object.assign(socketChannel(connect, options, true), { $silenceCauses });
 }
 
 /** `isConnected`: the state of the link until the first socket shows it. */

@@ -45,7 +45,9 @@ export function webSocketChannel(
       'there is no global WebSocket: pass the one of the package ws as the option webSocket',
     );
   }
-  return socketChannel(() => connect(url$, Socket as SocketClass), options, false);
+  const channel$ = socketChannel(() => connect(url$, Socket as SocketClass), options, false);
+  const $silenceCauses = 'Check that they and the relay run, with the same URL and cluster';
+  return Object.assign(channel$, { $silenceCauses });
 }
 
 function checked(url: RelayUrl): string {

@@ -10,8 +10,9 @@ import type { OwnView } from './own-view.js';
 /** Longer than an election, and shorter than the default timeout of a request. */
 const checkMs = 2000;
 
+/** For the node's own program. */
 export const notMemberNotice =
-  'is not a member of the cluster: add it with "rxraft add", or with changeVoters on a member. ' +
+  'is not a member of the cluster: add it with changeVoters on a member. ' +
   'If it was removed, stop it';
 
 /** While this node has no leader, looks for a leader whose configuration lacks it. */

@@ -14,8 +14,7 @@ export function checkIdentity(
   address: string,
 ): asserts status is NodeStatus {
   if (status === null) {
-    const command = `rxraft node --id ${id} --listen ${address} --join …`;
-    const hint = `start it with: ${command}, or in your own program with initialVoters: []`;
+    const hint = `start ${id} there on an empty folder, with --join (initialVoters: [])`;
     const text = `no node of this cluster answers at ${address}: ${hint}`;
     throw new ChangeRefused('unreachable', text);
   }
@@ -27,7 +26,7 @@ export function checkIdentity(
 /** The node must not belong to another cluster. */
 export function checkCluster({ id, voters }: NodeStatus, config: ClusterConfig): void {
   if (voters.length === 0 || voters.some((each) => isMember(config, each) && each !== id)) return;
-  const hint = 'start it again with --join, on an empty folder';
+  const hint = 'start it again on an empty folder, with --join (initialVoters: [])';
   throw new ChangeRefused('wrongNode', `${id} has created a cluster of its own: ${hint}`);
 }
 

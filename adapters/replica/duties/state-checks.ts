@@ -101,7 +101,8 @@ async function compare(own: StateChecksum, node: OwnView): Promise<boolean> {
   const isCommon = (each: StateChecksum): boolean =>
     hasQuorum(config, (id) => isSameState(each, checksums.get(id)));
   if (isCommon(own)) return true;
-  if ([...checksums.values()].some(isCommon)) throw new StateDiffers(index);
+  if ([...checksums.values()].some(isCommon))
+    throw new StateDiffers(index, undefined, node.resyncAdvice);
   if (!ids.every((id) => checksums.has(id))) return false;
   machine.warn(
     `the nodes have different states at log entry ${index}, and no majority has the same: the ` +

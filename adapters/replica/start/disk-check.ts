@@ -301,6 +301,6 @@ export function otherHistory(nodes: readonly NodeId[]): ConfigError {
   const text =
     `this node has another history than ${nodes.join(' and ')}: they were founded, restored or ` +
     'recovered separately. Keep the data of one history. Start the other nodes on empty folders ' +
-    'with --join, and add them with rxraft add';
+    'with --join (initialVoters: []), and add them with rxraft add';
   return new ConfigError('cluster', text);
 }
