@@ -24,7 +24,7 @@ export async function startFeedExample() {
     symlinkSync(join(root, name), join(folder, name));
   const [peers, pages] = [await freePorts(6), await freePorts(6)];
   const env = { ...process.env, PORTS: peers.join(), PAGES: pages.join() };
-  const [startCommand = '', alias = ''] = blocksOf('sh');
+  const [, startCommand = '', alias = ''] = blocksOf('sh');
   let shells = 0;
 
   /** The output goes to a file, because nodes in the background would keep a pipe open. */
@@ -57,7 +57,7 @@ export async function startFeedExample() {
     const typed = commands.replaceAll(':3001/', `:${pages[0] ?? 0}/`);
     const { child, exited, output } = shell(`${npx}\n${alias}${typed}`);
     await exited;
-    if (!typed.includes('feed start')) groups.splice(groups.indexOf(child.pid ?? NaN), 1);
+    if (!/feed (start|replace)/.test(typed)) groups.splice(groups.indexOf(child.pid ?? NaN), 1);
     if (child.exitCode !== 0) throw new Error(`${commands} has failed:\n${output()}`);
     return output();
   }

@@ -19,8 +19,8 @@ import { blocksOf, startFeedExample, type FeedExample } from './feed-example.js'
 let example: FeedExample;
 const clientsRun = new Subscription();
 
-/** The first two blocks start the example, and define `feed`. */
-const blocks = blocksOf('sh').slice(2);
+/** The first blocks start the server node and the example, and define `feed`. */
+const blocks = blocksOf('sh').slice(3);
 
 function typeNext(part: string): Promise<string> {
   const block = blocks.shift() ?? '';
@@ -124,14 +124,18 @@ afterAll(async () => {
   await cleanUp();
 });
 
-it('each snippet of the page is in the example', () => {
+it('each snippet after the server node is in the example', () => {
   const folder = new URL('../../examples/feed/', import.meta.url);
   const bare = (code: string): string => code.replace(/\s*\/\/ .*|^ +/gm, '');
   const source = readdirSync(folder)
     .filter((name) => name.endsWith('.ts'))
     .map((name) => bare(readFileSync(new URL(name, folder), 'utf8')))
     .join('\n');
-  expect(blocksOf('ts').filter((block) => !source.includes(bare(block)))).toEqual([]);
+  expect(
+    blocksOf('ts')
+      .slice(2)
+      .filter((block) => !source.includes(bare(block))),
+  ).toEqual([]);
 });
 
 it('refuses bad input and wrong steps, and no node ends', async () => {
@@ -164,8 +168,8 @@ it('refuses bad input and wrong steps, and no node ends', async () => {
 
   writeFileSync(join(example.folder, 'cut.backup'), 'x');
   const steps = {
-    'feed add c': 'c is not a new id',
-    'feed replace c d': 'd is not a learner',
+    'feed replace a c': 'c is not a new id',
+    'feed replace e d': 'e is not a voter',
     'feed recover a a,b,c': 'a still runs',
     'feed restore cut.backup a,b,c': 'cut.backup is not a backup',
     'feed clear': 'release 1 does not know the command clear',
@@ -179,7 +183,7 @@ it('refuses bad input and wrong steps, and no node ends', async () => {
 
 it('no step of the page loses a post that its source had, and each feed is exact', async () => {
   await example.type('feed leader');
-  expect(await typeNext('curl -L')).toMatch(/1\n$/);
+  expect(await typeNext('/posts')).toMatch(/1\n$/);
   expect(await typeNext('/readyz')).toMatch(/ready\n[^]*voter . lags by \d+/);
 
   loaded = example.cluster();
@@ -192,7 +196,7 @@ it('no step of the page loses a post that its source had, and each feed is exact
   await typeNext('kill -9 $(feed pid $leader)');
   await goesOn();
   await expect.poll(() => clients.some(({ nodes }) => nodes.size > 1)).toBe(true);
-  await typeNext('feed stop $leader');
+  await example.type('leader=$(feed leader); feed stop $leader; feed start $leader');
   await goesOn();
 
   const before = await servedCertificate();
@@ -200,7 +204,8 @@ it('no step of the page loses a post that its source had, and each feed is exact
   const renewed = new X509Certificate(readFileSync(`${example.folder}/data/feed/certs/a/node.pem`));
   expect(renewed.fingerprint256).not.toBe(before);
 
-  expect(await typeNext('rm -r data/feed/current/c')).toMatch(/c is a voter .* storage is empty/);
+  expect(await typeNext('rm -r data/feed/current/c')).toContain('c has an empty or copied store');
+  await goesOn();
   expect(await typeNext('feed replace c d')).toContain('d has replaced c');
   await goesOn();
   await expect.poll(servedCertificate, { interval: 250 }).toBe(renewed.fingerprint256);
@@ -222,11 +227,11 @@ it('no step of the page loses a post that its source had, and each feed is exact
   clusters.push(loaded);
 
   await typeNext('|| break');
+  await expect.poll(() => example.type('feed status')).toMatch(/(version 2[^]*){3}/);
   expect(await typeNext('feed clear')).toContain('Cleared 20 posts');
   await goesOn();
-  expect(await typeNext('feed node f')).toMatch(
-    /log entry \d+.* fails here \(release 1 does not know/,
-  );
+  await expect(example.type('feed stop f; feed node f')).rejects.toThrow('version 2');
+  await example.type('RELEASE=2 feed start f');
   await goesOn();
   expect(blocks).toEqual([]);
 
@@ -241,7 +246,8 @@ it('no step of the page loses a post that its source had, and each feed is exact
   expect(ofRepaired.cluster).toBe(last);
   expect(acknowledgedTwice).toEqual([]);
   for (const { markers, posts } of clients) {
-    expect(markers).toEqual(clusters);
+    // The last one is for version 2.
+    expect(markers).toEqual([...clusters, last]);
     for (const cluster of clusters) {
       const own = posts.filter((post) => post.cluster === cluster);
       expect(differing(cluster, own)).toEqual([]);
@@ -270,10 +276,10 @@ it('drops a client that does not read', async () => {
 });
 
 it('a replaced node is stopped, its id stays used, and recover takes only the newest log', async () => {
-  await example.type('export RELEASE=2; feed add d && feed start d && feed replace e d');
+  await example.type('RELEASE=2 feed replace e d');
   expect(readdirSync(join(example.folder, 'data/feed/current'))).toEqual(['a', 'd', 'f']);
   await expect(example.type('feed pid e')).rejects.toThrow('e does not run');
-  await expect(example.type('feed add e')).rejects.toThrow('e is not a new id');
+  await expect(example.type('feed replace d e')).rejects.toThrow('e is not a new id');
   await example.type('feed stop f && feed clear && feed stop');
   await expect(example.type('feed recover f a,d,f')).rejects.toThrow('has a newer log');
   await example.type('RELEASE=2 feed start a d f');
