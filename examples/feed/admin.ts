@@ -2,18 +2,15 @@
 import { once } from 'node:events';
 import { createServer, request, type IncomingMessage, type Server } from 'node:http';
 import { firstValueFrom } from 'rxjs';
-import { selectStatus } from 'rxraft';
 import { valueCodec } from 'rxraft/codec';
 import type { FeedNode } from './node.js';
 import { socketOf } from './place.js';
 
-function operationsOf({ node, tls }: FeedNode) {
+function operationsOf({ node, status$, tls }: FeedNode) {
   return {
     async status() {
-      const { peers, lastIndex } = await firstValueFrom(node.action$.pipe(selectStatus()));
       const validUntil = tls.validUntil?.toISOString().slice(0, 10);
-      const status = await firstValueFrom(node.status$);
-      return { ...status, peers, lastIndex, pid: process.pid, validUntil };
+      return { ...(await firstValueFrom(status$)), pid: process.pid, validUntil };
     },
     backup: () => node.backup(),
     voters: (...voters: string[]) => node.changeVoters(voters),

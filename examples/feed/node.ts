@@ -1,6 +1,7 @@
 /** One node: a `customReplica` on a disk, and on WebSockets with TLS. */
 import { createServer } from 'node:https';
-import { interval } from 'rxjs';
+import { combineLatest, interval, map, shareReplay } from 'rxjs';
+import { selectStatus } from 'rxraft';
 import { Certificates } from 'rxraft/certificates';
 import { acceptPeers, websocketNetwork } from 'rxraft/network/websocket';
 import { customReplica } from 'rxraft/replica/custom';
@@ -21,6 +22,11 @@ export function createNode(cluster: string, id: string, release: number) {
     store: openStore(cluster, id),
     network: websocketNetwork({ cluster, id, tls, sockets, peers: (peer) => peers.get(peer) }),
   });
+  // `selectStatus` adds the lag of the peers.
+  const status$ = combineLatest([node.action$.pipe(selectStatus()), node.status$]).pipe(
+    map(([core, status]) => ({ ...core, ...status })),
+    shareReplay(1),
+  );
 
   interval(5000).subscribe(() => {
     try {
@@ -30,5 +36,5 @@ export function createNode(cluster: string, id: string, release: number) {
     }
   });
 
-  return { cluster, node, tls, server };
+  return { cluster, node, status$, tls, server };
 }

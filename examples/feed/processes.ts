@@ -26,7 +26,7 @@ export async function runNode(id: string): Promise<void> {
   rmSync(socketOf(id), { force: true });
   adminServer(feed).listen(socketOf(id));
 
-  await lastValueFrom(node.status$);
+  await lastValueFrom(feed.status$);
   await node.stop();
 }
 

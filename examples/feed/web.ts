@@ -26,8 +26,7 @@ const file = (name: string, type: string): Answer => [
 const isAllowed = ({ headers: { origin } }: IncomingMessage): boolean =>
   origin === undefined || ids.map(urlOf).includes(origin.replace('localhost', '127.0.0.1'));
 
-export function webServer({ cluster, node }: FeedNode): Server {
-  const { id, status$ } = node;
+export function webServer({ cluster, node, status$ }: FeedNode): Server {
   const [html, script] = [file('index.html', 'text/html'), file('page.js', 'text/javascript')];
 
   async function post(request: IncomingMessage): Promise<Answer> {
@@ -69,7 +68,11 @@ export function webServer({ cluster, node }: FeedNode): Server {
   const heartbeat$ = timer(0, 1000).pipe(
     withLatestFrom(status$, (_, status) => status),
     filter(({ isReady }) => isReady),
-    map(({ config }) => ({ node: id, url: urlOf(id), members: uniqueNodes(config).map(urlOf) })),
+    map(({ id, config }) => ({
+      node: id,
+      url: urlOf(id),
+      members: uniqueNodes(config).map(urlOf),
+    })),
   );
   const feedAfter = serveFeed(cluster, node.applied$);
 
