@@ -204,7 +204,8 @@ it('no step of the page loses a post that its source had, and each feed is exact
   const renewed = new X509Certificate(readFileSync(`${example.folder}/data/feed/certs/a/node.pem`));
   expect(renewed.fingerprint256).not.toBe(before);
 
-  expect(await typeNext('rm -r data/feed/current/c')).toContain('c has an empty or copied store');
+  await typeNext('rm -r data/feed/current/c');
+  expect((await fetch(`${example.urls[2] ?? ''}/readyz`)).status).toBe(200);
   await goesOn();
   expect(await typeNext('feed replace c d')).toContain('d has replaced c');
   await goesOn();
