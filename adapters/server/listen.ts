@@ -73,7 +73,7 @@ export async function listen(address: string, tls?: TlsOptions): Promise<Server>
 
 const useHttps =
   'HTTP/1.1 400 Bad Request\r\ncontent-type: text/plain\r\nconnection: close\r\n\r\n' +
-  'the node has certificates: this client needs its certificate, and https:// instead of http://\n';
+  'the node has certificates: this client needs --certs (certs), or https:// instead of http://\n';
 
 /** Ends a connection that can't be encrypted. `_parent` is not documented: Node may lack it. */
 function endHandshake(error: Error, socket: Socket & { readonly _parent?: Socket }): void {

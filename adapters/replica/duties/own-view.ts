@@ -26,7 +26,7 @@ export interface OwnView<S = unknown> extends NodeView<S> {
   /** Undefined: the node has no port, or its machine has no limit. */
   readonly limits: MemberLimits | undefined;
   /** See `Extensions`. */
-  readonly resyncAdvice?: string | undefined;
+  readonly resyncAdvice: string | undefined;
   /** See `Snapshots.isAwaited$`. */
   readonly isSnapshotAwaited$: Observable<boolean>;
   /** Takes what a duty finds out for the status. */
