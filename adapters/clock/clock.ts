@@ -21,8 +21,8 @@ export interface ClockOptions {
    * A follower or candidate gets `minimumElapsed` after `minimum`, and `timedOut` after up to
    * `jitter` more, chosen at random each time. Split votes are rare if the jitter is many times
    * what a message and a write to disk take. Milliseconds. Default 400 and 400. With one number
-   * for both, the default heartbeat is 3/16 of that number. Keep that heartbeat below the minimum
-   * of the other nodes, also while you change one node after the other.
+   * for both, the default heartbeat is 3/16 of that number. While that heartbeat is above the
+   * minimum of the other nodes, as in a rolling change, they soon replace this node as the leader.
    */
   readonly electionTimeoutMs?: ElectionTimeout;
   /**

@@ -28,6 +28,8 @@ const ignored = new Set([
   'patience',
   'overdueCall',
   'checkpoint',
+  'probation',
+  'callsAsLeader',
   'stall',
 ]);
 

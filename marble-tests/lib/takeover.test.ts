@@ -85,13 +85,29 @@ describe('a preferred node that does not take over', () => {
     expect([0, 1, 2, 3].map(first)).toEqual(['b at 2', 'b at 2', 'b at 64', 'b at 128']);
   });
 
-  it('is forgiven once it has led', () => {
-    const first = (leader: string) => {
-      const node = voterAfter(3);
-      settle(node, received(call(leader, 4, { prev: at(1, 1) })));
-      return offersOf(elect(node), 130, followers)[0];
-    };
-    expect(['c', 'b'].map(first)).toEqual(['b at 128', 'b at 2']);
+  // After three offers, it must lead for 800 + 128 heartbeats. A minimum counts as 5.
+  it.each([
+    ['is forgiven after it has led for long', 'b', 928, 186, 'b at 2'],
+    ['is not forgiven after too few calls', 'b', 927, 186, 'b at 128'],
+    ['is not forgiven after many calls in a short time', 'b', 2000, 185, 'b at 128'],
+    ['is not forgiven when another node has led', 'c', 928, 186, 'b at 128'],
+  ])('%s', (_, leader, calls, minimums, first) => {
+    const node = voterAfter(3);
+    for (let round = 1; round <= calls; round += 1) {
+      settle(node, received(call(leader, 4, { prev: at(1, 1), round })));
+    }
+    const silence = { type: 'minimumElapsed', minimums } as const;
+    settle(node, silence);
+    expect(offersOf(elect(node), 130, followers)[0]).toBe(first);
+  });
+
+  it.each([
+    ['its target', timeoutNow('b', 4)],
+    ['another voter', voteCall('c', 5, at(1, 1), true)],
+  ])('gets the next offer at once from %s after it has handed over', (_, message) => {
+    const node = voterAfter(3);
+    settle(node, received(call('b', 4, { prev: at(1, 1) })), received(message));
+    expect(offersOf(elect(node), 130, followers)[0]).toBe('b at 2');
   });
 });
 
