@@ -77,14 +77,16 @@ export interface LogView<C> {
 }
 
 /**
- * For `selectStatus` and `stateMachine`, `roleChanged` has this as `statusLink`. A copy of the
- * action lacks it.
+ * For `selectStatus`, `whileLeader` and `stateMachine`, `roleChanged` has this as `statusLink`. A
+ * copy of the action lacks it.
  */
 export interface StatusLink<C = unknown, S = unknown> {
   /** Null when the node has ended, so that a kept action does not keep the log in memory. */
   node: Node<C, S> | null;
   /** See `CommitNotes`. */
   readonly store?: object | undefined;
+  /** The term of the last entry in `state$`. Only `stateMachine` sets it. */
+  appliedTerm?: Term;
 }
 
 const { isSafeInteger } = Number;

@@ -1,4 +1,6 @@
 /** Work on the leader only, and the operators that other recipes need, too. */
+import type { Action } from '../../lib/action.js';
+import type { Node, StatusLink } from '../../lib/node.js';
 import type { Term } from '../../lib/position.js';
 import { cancellable } from '../clock/cancellable.js';
 import { upkeepOf } from '../clock/node-time.js';
@@ -12,6 +14,7 @@ import {
   EMPTY,
   endWith,
   ignoreElements,
+  isObservable,
   map,
   retry,
   switchMap,
@@ -35,6 +38,11 @@ const retryDelayMs = 500;
  * Runs `work` while this node is the leader. It starts when the state has everything that earlier
  * leaders have acknowledged. When the leadership ends, an Observable is unsubscribed, and the
  * `signal` of an async function is aborted. A node of priority 0 never runs it.
+ *
+ * `node` is a replica, or the actions of a `loop`. Subscribing to a loop starts it, so pipe it to
+ * `shareNode()` if it has another subscriber. The result then ends with the loop, or with a
+ * TypeError behind an operator that copies actions or leaves out `roleChanged`. With a state
+ * machine of your own, the work starts when that adapter has received the entries.
  *
  * A leader that is cut off works on until it steps down: after 750 ms by default, up to eight times
  * later in a slow cluster, and later with a longer `electionTimeoutMs`. Its successor may work by
@@ -62,18 +70,63 @@ const retryDelayMs = 500;
  * ```
  */
 export function whileLeader<T>(
-  node: Pick<AnyReplica, 'status$' | 'read' | 'scheduler'>,
+  node: Pick<AnyReplica, 'status$' | 'read' | 'scheduler'> | Observable<Action>,
   work: (leadership: Leadership) => ObservableInput<T>,
 ): Observable<T> {
+  const run = (term: Term): Observable<T> =>
+    cancellable('the work of whileLeader', (signal) => work({ term, signal }));
   const lead = (term: Term): Observable<T> =>
-    caughtUp(node).pipe(
-      switchMap(() => cancellable('the work of whileLeader', (signal) => work({ term, signal }))),
-    );
-  return node.status$.pipe(
-    map(({ role, term, priority }) => (role === 'leader' && priority !== 0 ? term : null)),
+    isObservable(node) ? run(term) : caughtUp(node).pipe(switchMap(() => run(term)));
+  const term$ = isObservable(node)
+    ? caughtUpTerms(node)
+    : node.status$.pipe(
+        map(({ role, term, priority }) => (role === 'leader' && priority !== 0 ? term : null)),
+      );
+  return term$.pipe(
     distinctUntilChanged(),
     switchMap((term) => (term === null ? EMPTY : lead(term))),
     stackSafe(),
+  );
+}
+
+/**
+ * Emits the term while the node leads and has applied an entry of that term, and otherwise null.
+ * That entry follows all that earlier leaders have committed (§8). A state machine that is still
+ * loading is checked again at each heartbeat.
+ */
+function caughtUpTerms(action$: Observable<Action>): Observable<Term | null> {
+  return defer(() => {
+    let link: StatusLink | undefined;
+    let leads: Term | null = null;
+    let applied: Term | undefined;
+    return action$.pipe(
+      map((action) => {
+        const { type } = action;
+        if (type === 'roleChanged') {
+          link = (action as { readonly statusLink?: StatusLink }).statusLink;
+          leads = action.role === 'leader' ? action.currentTerm : null;
+        }
+        // A node reports its role before it sets its first timer.
+        if (link === undefined && type === 'setElectionTimeout') throw missedRole();
+        if (leads === null || !link?.node || link.node['state'].priority === 0) return null;
+        if (applied !== leads) applied = link.appliedTerm ?? emittedTerm(link.node, action);
+        return applied === leads ? leads : null;
+      }),
+      endWith(null),
+    );
+  });
+}
+
+/** The `appliedIndex` of a node is ahead of its adapter until the `apply` of the turn. */
+function emittedTerm(node: Node, { type }: Action): Term | undefined {
+  if (type !== 'apply' && type !== 'committed') return undefined;
+  return node.log.positionAt(node.appliedIndex)?.term;
+}
+
+function missedRole(): TypeError {
+  return new TypeError(
+    'whileLeader needs the original action roleChanged: share the loop with shareNode() instead ' +
+      'of share(), and pass it without an operator that copies or filters actions',
   );
 }
 

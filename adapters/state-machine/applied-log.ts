@@ -54,6 +54,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
   private isSnapshotPostponed = false;
   private isLoading = false;
   private isLinked = false;
+  private statusLink: StatusLink | undefined;
   private hasHiddenChange = false;
   /** The state has commands that `applied` does not count yet. */
   private isWithinEntry = false;
@@ -188,6 +189,8 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
     const { onLink, onStore, onRecovered, beginTrial } = this.settings;
     this.isLinked = true;
     if (statusLink === undefined || this.applied.index > 0) return;
+    this.statusLink = statusLink;
+    statusLink.appliedTerm = 0;
     if (statusLink.store) onStore?.(statusLink.store as ForStateMachine);
     if (statusLink.node) onRecovered?.(statusLink.node);
     if (beginTrial) this.requests.beginTrials(statusLink, beginTrial);
@@ -245,6 +248,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
       this.hasHiddenChange = false;
       this.shown = null;
       if (isNew) this.state$.next(this.state);
+      if (this.statusLink) this.statusLink.appliedTerm = this.applied.term;
       this.applied$.next(this.applied.index);
     }
     this.endEntries();
