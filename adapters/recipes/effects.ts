@@ -70,6 +70,7 @@ export function withEffects<State, Command, Result>(
 /**
  * Runs the effects of committed commands on the leader. `handle` gets each command once during a
  * leadership, and must emit the command when its effect is done. Subscribe on every node.
+ * Dispatch each command of the slice as `{ type: 'do', command }`.
  *
  * After a change of leader, effects that were not marked as done run again. Make them idempotent,
  * for example with the position `at` of the command. Errors when `handle` does: catch errors there.

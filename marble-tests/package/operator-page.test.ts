@@ -21,7 +21,8 @@ import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 
 const page = new Snippets('docs/guides/operator.md', 'operator');
-const [parts = '', compose = '', members = '', ...later] = page.programs;
+// leader-work.test.ts runs the second program.
+const [parts = '', , compose = '', members = '', ...later] = page.programs;
 // browser/tabs.test.ts runs the program for browsers.
 const [, rtc = ''] = later;
 const example = (name: string) =>
@@ -30,8 +31,8 @@ const [store, network] = [example('file-store'), example('bus-network')];
 
 afterAll(() => page.remove());
 
-it('has five programs that compile', () => {
-  expect(page.programs).toHaveLength(5);
+it('has six programs that compile', () => {
+  expect(page.programs).toHaveLength(6);
   expect(page.compileErrors()).toEqual([]);
 });
 

@@ -9,8 +9,8 @@ const [, labExample = ''] = /```ts\n([^]*?)```/.exec(matchers.replace(/^ \* ?/gm
 
 afterAll(() => page.remove());
 
-it('has four programs', () => {
-  expect(page.programs).toHaveLength(4);
+it('has three programs', () => {
+  expect(page.programs).toHaveLength(3);
 });
 
 describe.each([...page.programs, labExample].map((text, at) => ({ at, text })))(
