@@ -1,4 +1,4 @@
-/** Three loops in virtual time. The preferred node a wins its elections, and then fails or stops. */
+/** Three loops in virtual time. The preferred node a is elected, and then fails or stops. */
 import type { Subscription } from 'rxjs';
 import { identity, map, merge, Observable, pipe, Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
@@ -36,7 +36,7 @@ class Cluster {
   private readonly random = Random.of(1);
   private readonly disks = new Map(ids.map((id) => [id, new MemoryDisk<number>()]));
   private readonly running = new Map<NodeId, Subscription>();
-  private readonly network = memoryNetwork<number, unknown>({
+  private readonly network = memoryNetwork<number>({
     link: () => latency({ minimumMs: 1, scheduler: this.time }),
   });
   private frozenUntilMs = 0;

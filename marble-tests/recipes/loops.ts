@@ -1,4 +1,4 @@
-/** Three loops for a diagram, with the election timeouts that a `ReplicaCluster` gives its nodes. */
+/** Three loops for a diagram, with the election timeouts of a `ReplicaCluster`. */
 import type { Observable } from 'rxjs';
 import { BehaviorSubject, map } from 'rxjs';
 import { clock } from '../../adapters/clock/clock.js';

@@ -1,7 +1,19 @@
 /** Work on the leader of three loops, in virtual time. The node a asks for votes first. */
 import type { Observable } from 'rxjs';
-import { delay, ignoreElements, map, NEVER, of, pipe, share, startWith } from 'rxjs';
-import { switchMap, takeUntil, timer } from 'rxjs';
+import {
+  delay,
+  ignoreElements,
+  map,
+  NEVER,
+  of,
+  pipe,
+  share,
+  startWith,
+  mergeMap,
+  switchMap,
+  takeUntil,
+  timer,
+} from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { clock } from '../../adapters/clock/clock.js';
 import { memoryNetwork } from '../../adapters/network/memory-network.js';
@@ -61,9 +73,9 @@ it(
       announceCommits: false,
       limits: { entriesPerMessage: 1 },
     });
-    m.cold('---------(23)', { 2: 2, 3: 3 }).subscribe((by) =>
-      node('a').machine.dispatch$(by).subscribe(),
-    );
+    m.cold('---------(23)', { 2: 2, 3: 3 })
+      .pipe(mergeMap(node('a').machine.dispatch$))
+      .subscribe();
     m.cold('---------c', { c: ['a'] }).subscribe(cut$);
     const b = node('b');
     const elected$ = b.action$.pipe(
