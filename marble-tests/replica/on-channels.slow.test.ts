@@ -205,6 +205,21 @@ describe('on links of 2 Mbit/s with 50 ms of latency', () => {
   });
 });
 
+it.each([
+  ['the leader', 'a', 5],
+  ['a follower', 'b', 5],
+  ['a distant follower', 'b', 100],
+] as const)('%s writes a rare 1 MB at 10 Mbit/s, without an election', async (_, id, latencyMs) => {
+  const relay = new VirtualRelay(latencyMs, 1250);
+  const cluster = await threeOn(relay);
+  const { term } = await firstValueFrom(cluster.c.status$);
+  for (const count of [1, 2]) {
+    expect(await relay.settle(cluster[id].dispatch('x'.repeat(1_000_000)))).toBe(count);
+    await relay.pass(90_000);
+  }
+  expect(await firstValueFrom(cluster.c.status$)).toMatchObject({ term });
+});
+
 it('drops messages that JSON has changed, says so once, and keeps running', async () => {
   const relay = new VirtualRelay();
   const { start, settle, warnings } = clusterOn(relay);

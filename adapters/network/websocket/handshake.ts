@@ -28,11 +28,11 @@ import type { Run } from '../runs.js';
  */
 export const protocolVersion = 3;
 
-/** It lacks the use `requests`, and the text frames with the notes of `tried-note.ts`. */
+/** It lacks the uses `heartbeats` and `requests`, and the notes of `tried-note.ts`. */
 export const oldestProtocolVersion = 2;
 
 /** Each connection has one use, so that a long snapshot never delays a heartbeat. */
-export type Use = 'messages' | 'snapshot' | 'requests';
+export type Use = 'messages' | 'heartbeats' | 'snapshot' | 'requests';
 
 export interface Hello {
   /** The sender's newest version, if that is older than this node's. */
@@ -65,7 +65,7 @@ const helloSchema = v.looseTuple([
   text,
   nodeId,
   nodeId,
-  v.picklist(['messages', 'snapshot', 'requests']),
+  v.picklist(['messages', 'heartbeats', 'snapshot', 'requests']),
   text,
   text,
 ]);
@@ -174,9 +174,9 @@ export function validateWelcome(
   return id === hello.to ? null : 'receiver';
 }
 
-/** Whether the node that has sent this valid welcome reads the notes of `tried-note.ts`. */
-export function readsNotes(welcome: Uint8Array): boolean {
-  return versionOf(decodeControlFrame(welcome, false)) > oldestProtocolVersion;
+/** Whether the node that has sent this valid welcome has `oldestProtocolVersion`. */
+export function isOldest(welcome: Uint8Array): boolean {
+  return versionOf(decodeControlFrame(welcome, false)) === oldestProtocolVersion;
 }
 
 /** A frame without a version counts as one of this version, and is then malformed. */

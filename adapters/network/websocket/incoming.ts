@@ -51,9 +51,9 @@ const tooLongCode = 'WS_ERR_UNSUPPORTED_MESSAGE_LENGTH';
 
 /**
  * Returns a function that emits what arrives on an accepted connection. A fault of the peer is
- * reported, and never errors the stream. A new connection of a peer for messages or for a
- * snapshot closes the older one, unless `twins.ts` refuses it. Unsubscribing closes the connection,
- * unless it may be for another group.
+ * reported, and never errors the stream. A new connection of a peer, other than for requests,
+ * closes the older one with that use, unless `twins.ts` refuses it. Unsubscribing closes the
+ * connection, unless it may be for another group.
  */
 export function acceptor<C, S>(
   group: Group,
@@ -162,9 +162,9 @@ function inputsOf<C, S>(
     const drop = (reason: DropCause, cause: string): void =>
       report({ type: 'dropped', from, reason, cause });
     const onFrame =
-      use === 'messages'
-        ? messageReader({ from, clusterId }, drop, socket, settings, subscriber)
-        : snapshotReader(from, drop, socket, new SnapshotConnection(receiver), subscriber);
+      use === 'snapshot'
+        ? snapshotReader(from, drop, socket, new SnapshotConnection(receiver), subscriber)
+        : messageReader({ from, clusterId }, drop, socket, settings, subscriber);
     subscriber.add(() => {
       if (newest.get(key)?.socket === socket) newest.delete(key);
       socket.terminate();
@@ -179,6 +179,7 @@ function inputsOf<C, S>(
     const pulse$ = pulse(socket, request.socket, settings, () => settings.isPatient(from));
     subscriber.add(pulse$.subscribe({ error: complete }));
     socket.send(encodeWelcome(cluster, id, version));
+    if (use === 'heartbeats') return;
     report({ type: 'accepted', from, address: announcedAddress(request.url) });
   });
 }

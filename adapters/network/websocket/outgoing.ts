@@ -15,17 +15,22 @@ import {
   timer,
 } from 'rxjs';
 import { WebSocket } from 'ws';
+import { emptyEntries } from '../../../lib/entries.js';
+import type { AppendEntriesCall } from '../../../lib/message.js';
 import type { NodeId } from '../../../lib/position.js';
+import { messageCodec } from '../../codec/messages.js';
+import { byteCodec } from '../../codec/values.js';
 import { errorMessage } from '../../errors.js';
 import type { UnsentReason } from '../network.js';
-import { backoffMs } from '../network.js';
+import { backoffMs, withoutClusterId } from '../network.js';
+import { Backlog } from './backlog.js';
 import { openSocket, pulse } from './connection.js';
 import type { Use } from './handshake.js';
 import {
   announcingPath,
   encodeHello,
+  isOldest,
   maxControlFrameBytes,
-  readsNotes,
   validateWelcome,
 } from './handshake.js';
 import type { LinkSettings } from './options.js';
@@ -33,10 +38,13 @@ import type { LinkSettings } from './options.js';
 /** The longest answer to a forwarded request: a result, with its head. */
 const maxAnswerBytes = 64 << 20;
 
+const heartbeatCodec = withoutClusterId(messageCodec(byteCodec));
+
 export interface Dialled {
   readonly socket: WebSocket;
   readonly wire: Socket | undefined;
-  readonly readsNotes: boolean;
+  /** The peer has `oldestProtocolVersion`. */
+  readonly isOldest: boolean;
 }
 
 /**
@@ -82,7 +90,7 @@ export function dial(
       const fault = validateWelcome(hello, data as Buffer, isBinary);
       if (fault === 'duplicate') run?.end();
       if (fault !== null) fail(`refused: ${fault}`);
-      else subscriber.next({ socket, wire, readsNotes: readsNotes(data as Buffer) });
+      else subscriber.next({ socket, wire, isOldest: isOldest(data as Buffer) });
     });
     return () => {
       limit.unsubscribe();
@@ -105,9 +113,9 @@ export interface PeerLink {
   /**
    * Sends a message now, or drops and reports it: Raft repeats its messages, and a newer one is
    * worth more than a late one. Only while the connection is being opened, the newest message
-   * waits. A call has a `note`, which precedes it if the connection has not had it last.
+   * waits. A frame of a `call` has a `note`: see `writerOf`.
    */
-  readonly send: (message: Uint8Array, note?: string) => void;
+  readonly send: (message: Uint8Array, call?: AppendEntriesCall, note?: string) => void;
   /** Skips the reconnect delay. */
   readonly connect: () => void;
   readonly close: () => void;
@@ -129,12 +137,18 @@ export function peerLink(
   const connect$ = new Subject<void>();
   let isWanted = false;
   let isDialling = false;
-  let socket: WebSocket | null = null;
+  let write: Writer | null = null;
+  /** Null without a connection, and if the peer takes no connection for heartbeats. */
+  let backlog: Backlog | null = null;
+  /**
+   * If two connections are lost with the same entries under way, no heartbeat passes those again.
+   * Otherwise a leader whose path loses all large packets would stay, and commit nothing.
+   */
+  let lost = { index: -1, isRepeated: false };
+  let heartbeats: HeartbeatLink | null = null;
   let waiting: Uint8Array | null = null;
   /** That of the newest call. */
   let note = '';
-  /** The last one on this socket. Null if the peer reads none. */
-  let sentNote: string | null = null;
 
   const unsent = (reason: UnsentReason): void => report({ type: 'unsent', to, reason });
   const setWaiting = (message: Uint8Array | null): void => {
@@ -148,7 +162,10 @@ export function peerLink(
   });
   const onLost = (error: unknown, failures: number): Observable<unknown> => {
     isDialling = isWanted = false;
-    socket = null;
+    const index = backlog?.index;
+    if (index !== undefined) lost = { index, isRepeated: index === lost.index };
+    heartbeats?.close();
+    write = backlog = heartbeats = null;
     setWaiting(null);
     report({ type: 'disconnected', to, address, cause: errorMessage(error) });
     return timer(backoffMs(failures, settings), scheduler).pipe(
@@ -156,36 +173,86 @@ export function peerLink(
       raceWith(connect$),
     );
   };
-  const write = (open: WebSocket, message: Uint8Array): void => {
-    const reason = validateSending(open, message, settings);
-    if (reason !== null) return unsent(reason);
-    if (sentNote !== null && sentNote !== note) open.send((sentNote = note));
-    open.send(message);
+  const onCall = (call: AppendEntriesCall): void => {
+    if (backlog === null) return;
+    // It opens with the first call, because a handshake beside large entries may be too late.
+    heartbeats ??= heartbeatLink(to, address, settings, clusterId);
+    const position = backlog.onSent(call);
+    if (position === null || (lost.isRepeated && position.index === lost.index)) return;
+    heartbeats.send(heartbeatCodec.encode({ ...call, entries: emptyEntries(position) }), note);
   };
   const subscription = dialled$
     .pipe(retry({ delay: onLost, resetOnSuccess: true }))
-    .subscribe(({ socket: open, readsNotes }) => {
+    .subscribe((dialled) => {
       isDialling = false;
-      socket = open;
-      sentNote = readsNotes ? '' : null;
+      write = writerOf(dialled, settings, unsent);
+      if (!dialled.isOldest) backlog = new Backlog(dialled.socket, scheduler);
       report({ type: 'connected', to, address });
-      if (waiting !== null) write(open, waiting);
+      if (waiting !== null) write(waiting, note);
       waiting = null;
     });
   return {
     get address() {
-      return isDialling || socket !== null ? address : null;
+      return isDialling || write !== null ? address : null;
     },
-    send: (message, noteOfCall = note) => {
+    send: (message, call, noteOfCall = note) => {
       note = noteOfCall;
-      if (socket !== null) return write(socket, message);
+      if (write !== null) {
+        write(message, note);
+        return call && onCall(call);
+      }
       isWanted = true;
       wanted$.next(true);
       if (isDialling) setWaiting(message);
       else unsent('disconnected');
     },
     connect: () => connect$.next(),
+    close: () => {
+      subscription.unsubscribe();
+      heartbeats?.close();
+      backlog = null;
+    },
+  };
+}
+
+interface HeartbeatLink {
+  readonly send: Writer;
+  readonly close: () => void;
+}
+
+/** Reports nothing, because each heartbeat also goes on the connection for messages. */
+function heartbeatLink(
+  to: NodeId,
+  address: string,
+  settings: LinkSettings,
+  clusterId?: number,
+): HeartbeatLink {
+  let write: Writer | undefined;
+  const delay = (_: unknown, failures: number): Observable<unknown> =>
+    timer(backoffMs(failures, settings), settings.scheduler);
+  const subscription = dial(to, address, 'heartbeats', settings, clusterId)
+    .pipe(retry({ delay, resetOnSuccess: true }))
+    .subscribe((dialled) => (write = writerOf(dialled, settings)));
+  return {
+    send: (message, note) => write?.(message, note),
     close: () => subscription.unsubscribe(),
+  };
+}
+
+type Writer = (message: Uint8Array, note: string) => void;
+
+/** The note of `tried-note.ts` precedes a message if the connection has not had it last. */
+function writerOf(
+  { socket, isOldest }: Dialled,
+  settings: LinkSettings,
+  onUnsent?: (reason: UnsentReason) => void,
+): Writer {
+  let sentNote = '';
+  return (message, note) => {
+    const reason = validateSending(socket, message, settings);
+    if (reason !== null) return onUnsent?.(reason);
+    if (!isOldest && sentNote !== note) socket.send((sentNote = note));
+    socket.send(message);
   };
 }
 

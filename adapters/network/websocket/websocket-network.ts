@@ -2,7 +2,7 @@
  * The network over WebSockets, for Node. Each node dials the peers that it sends to, and receives
  * on the connections that peers opened, so two nodes have two connections. A message that can't be
  * sent at once is dropped, because Raft repeats it. A snapshot gets a connection of its own, and so
- * do the requests that a `customReplica` forwards.
+ * do the requests that a `customReplica` forwards, and heartbeats that would wait behind entries.
  */
 import type { IncomingMessage, Server } from 'node:http';
 
@@ -163,10 +163,11 @@ function peerLinks<C, S>(
     send: (to, bytes, message) => {
       if (message.clusterId !== clusterId) closeLinks();
       ({ clusterId } = message);
-      const note = message.type === 'appendEntriesCall' ? encodeNote(message) : undefined;
+      const call = message.type === 'appendEntriesCall' ? message : undefined;
+      const note = call && encodeNote(call);
       for (const each of to) {
         const link = linkTo(each);
-        if (typeof link === 'object') link.send(bytes, note);
+        if (typeof link === 'object') link.send(bytes, call, note);
         else settings.report({ type: 'unsent', to: each, reason: link });
       }
     },
