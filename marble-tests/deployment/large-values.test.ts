@@ -1,6 +1,5 @@
 /** Whole nodes on links of 10 Mbit/s. A value of 1 MB takes two election timeouts to cross one. */
 import { expect, it, onTestFinished } from 'vitest';
-import type { ReplicaOptions } from '../../adapters/reducer/replica.js';
 import { replica } from '../../adapters/reducer/replica.js';
 import type { NodeHandle } from '../../adapters/replica/handle.js';
 import type { Member, StartOptions } from './cluster.js';
@@ -9,8 +8,8 @@ import { System } from './system.js';
 
 const counter = {
   initialState: 0,
-  reducer: (count: number, _: Uint8Array) => ({ state: count + 1, result: count + 1 }),
-} satisfies Partial<ReplicaOptions<number, Uint8Array, number>>;
+  reducer: (count: number) => ({ state: count + 1, result: count + 1 }),
+};
 
 class CounterCluster extends Cluster {
   private readonly nodes = new Map<
@@ -36,7 +35,7 @@ class CounterCluster extends Cluster {
   }
 
   protected override launch(member: Member, options: StartOptions): NodeHandle {
-    const node = replica({ ...options, ...counter });
+    const node = replica<number, Uint8Array, number>({ ...options, ...counter });
     this.nodes.set(member, node);
     return node;
   }

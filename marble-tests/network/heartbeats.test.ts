@@ -30,7 +30,7 @@ it.each([
   ['is not busier than the heartbeats', 'e5 +e6 +e7 +pong +e8 h9 +h9 h9 +h9', 'ping ping 6'],
 ])('a backlog %s', (_, steps, expected) => {
   const scheduler = new VirtualTimeScheduler();
-  const sent: unknown[] = [];
+  const sent: (string | number | undefined)[] = [];
   let [term, pingText] = [1, ''];
   const ping = (text: string): void => {
     pingText = text;
@@ -80,7 +80,7 @@ describe('while a peer reads no entries', () => {
     sockets[0]?.resume();
     await expect.poll(calls).toContainEqual({ ...heartbeat, ...fields });
     expect(calls()).toContainEqual({ ...callAfter(5, true), ...fields, round: 2 });
-    expect([a.events, b.events]).toMatchObject([[{ type: 'connected' }], [{ type: 'accepted' }]]);
+    expect([a.of('connected').length, b.of('accepted').length]).toEqual([1, 1]);
   });
 
   it('a lost connection for heartbeats is opened again', async () => {
