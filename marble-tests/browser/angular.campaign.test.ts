@@ -25,7 +25,6 @@ const inherited = Object.entries(process.env).filter(
   ([name]) => !/^(VITEST|TEST$|NODE_ENV|npm_config_local_prefix)/.test(name),
 );
 const env = { ...Object.fromEntries(inherited), NG_CLI_ANALYTICS: 'false', NO_COLOR: '1' };
-const withNode = join(root, '.ci/with-node');
 const buildMs = 900_000;
 
 const ownFiles = {
@@ -72,7 +71,7 @@ const additions = {
 };
 
 async function shell(script: string, cwd = project): Promise<void> {
-  await promisify(execFile)(withNode, ['24', 'sh', '-ec', script], { cwd, env });
+  await promisify(execFile)('sh', ['-ec', script], { cwd, env });
 }
 
 function filesOf(text: string): Record<string, string> {
@@ -137,7 +136,7 @@ describe.each([false, true])('with zone.js: %s', (hasZone) => {
     await shell(`npx ng config projects.shop.architect.build.options.polyfills '${polyfills}'
                  rm -rf data
                  ${build}`);
-    const server = spawn(withNode, ['24', 'env', ...serve.split(' ')], { cwd: project, env });
+    const server = spawn('env', serve.split(' '), { cwd: project, env });
     const exited = once(server, 'exit');
     let output = '';
     server.stderr.on('data', (part) => (output += String(part)));

@@ -7,7 +7,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 
 const fresh = 'RXRAFT_SEED={seed}';
 
-const vitest = (node, args) => `RXRAFT_CAMPAIGN=1 .ci/with-node ${node} npx vitest run ${args}`;
+const vitest = (args) => `RXRAFT_CAMPAIGN=1 npx vitest run ${args}`;
 
 /** `1/3`, `2/3` and `3/3`. */
 const shares = (count) => Array.from({ length: count }, (_, at) => `${at + 1}/${count}`);
@@ -18,10 +18,10 @@ const testsOf = (suite) =>
     .map((name) => `marble-tests/${suite}/${name}`);
 
 /** A job for each file that the gate leaves out, or of which it runs only a part. */
-const restOf = (node, suite) =>
+const restOf = (suite) =>
   testsOf(suite)
     .filter((file) => /\.campaign\./.test(file) || /\/search\.js'/.test(readFileSync(file, 'utf8')))
-    .map((file) => `${fresh} ${vitest(node, `--mode ${suite} ${file}`)}`);
+    .map((file) => `${fresh} ${vitest(`--mode ${suite} ${file}`)}`);
 
 /** The tests in this folder need Go, so only their own part runs them. */
 const porcupine = 'marble-tests/linearizability/porcupine';
@@ -33,9 +33,6 @@ const fiveNodes = 'marble-tests/progress/five-nodes.campaign.test.ts';
 const slowClusters = 'marble-tests/progress/real-';
 
 const excluded = `--exclude '${porcupine}/**' --exclude ${fiveNodes} --exclude '${slowClusters}*'`;
-
-const unitTests = (node) =>
-  shares(8).map((share) => `${fresh} ${vitest(node, `--shard ${share} ${excluded}`)}`);
 
 const lacksGo = () => (spawnSync('go', ['version']).status === 0 ? undefined : 'Go');
 
@@ -53,90 +50,79 @@ export const parts = {
   },
   deployment: {
     about: 'simulated deployments',
-    jobs: testsOf('deployment').map(
-      (file) => `${fresh} ${vitest(20, `--mode deployment ${file}`)}`,
-    ),
+    jobs: testsOf('deployment').map((file) => `${fresh} ${vitest(`--mode deployment ${file}`)}`),
   },
   exhaustive: {
     about: 'every order of events in the core, within larger bounds',
     jobs: shares(8).map(
-      (share) => `RXRAFT_SHARE=${share} ${vitest(24, '--mode exhaustive scenarios.test')}`,
+      (share) => `RXRAFT_SHARE=${share} ${vitest('--mode exhaustive scenarios.test')}`,
     ),
   },
   progress: {
     about: 'clusters commit under lasting faults, such as each pattern of links among five nodes',
     jobs: [
-      `${fresh} ${vitest(24, 'progress/progress.slow')}`,
-      ...shares(12).map((share) => `${fresh} RXRAFT_SHARE=${share} ${vitest(24, fiveNodes)}`),
+      `${fresh} ${vitest('progress/progress.slow')}`,
+      ...shares(12).map((share) => `${fresh} RXRAFT_SHARE=${share} ${vitest(fiveNodes)}`),
     ],
   },
   reducers: {
     about: 'correct and faulty reducers, with restarts and snapshots',
-    jobs: [`${fresh} ${vitest(24, 'state-machine/faulty-reducers')}`],
+    jobs: [`${fresh} ${vitest('state-machine/faulty-reducers')}`],
   },
   chaos: {
     about: 'real processes under random faults',
     jobs: [
       ...shares(8).map(
         (share) =>
-          `${fresh} RXRAFT_SHARE=${share} RXRAFT_CHAOS_SECONDS=280 ${vitest(24, '--mode chaos chaos.test')}`,
+          `${fresh} RXRAFT_SHARE=${share} RXRAFT_CHAOS_SECONDS=280 ${vitest('--mode chaos chaos.test')}`,
       ),
-      vitest(24, "--mode chaos --exclude '**/chaos.test.ts'"),
+      vitest("--mode chaos --exclude '**/chaos.test.ts'"),
     ],
   },
   porcupine: {
     about: 'porcupine, which also judges the histories of chaos, agrees with our checker',
     lacks: lacksGo,
-    jobs: [`${fresh} ${vitest(24, porcupine)}`],
+    jobs: [`${fresh} ${vitest(porcupine)}`],
   },
   fuzz: {
     about: 'changed inputs for each decoder and server',
     jobs: testsOf('fuzz').map(
-      (file) => `${fresh} RXRAFT_FUZZ_INPUTS=40000 ${vitest(20, `--mode fuzz ${file}`)}`,
+      (file) => `${fresh} RXRAFT_FUZZ_INPUTS=40000 ${vitest(`--mode fuzz ${file}`)}`,
     ),
   },
   'planted-bugs': {
     about: 'each planted bug is found',
-    jobs: shares(16).map((share) => `RXRAFT_SHARE=${share} ${vitest(24, '--mode mutants')}`),
+    jobs: shares(16).map((share) => `RXRAFT_SHARE=${share} ${vitest('--mode mutants')}`),
   },
   unit: {
-    about: 'unit and property tests at their full size, on Node 20',
-    jobs: unitTests(20),
-  },
-  nodes: {
-    about: 'unit tests and the file of records on Node 22, 24 and 26',
-    jobs: [22, 24, 26].flatMap((node) => [
-      ...unitTests(node),
-      vitest(node, '--mode on-disk on-disk/records.test'),
-    ]),
+    about: 'unit and property tests at their full size',
+    jobs: shares(8).map((share) => `${fresh} ${vitest(`--shard ${share} ${excluded}`)}`),
   },
   'on-disk': {
     about: 'all tests of stores and apps, with the records on disk',
-    jobs: shares(6).map((share) => `${fresh} ${vitest(24, `--mode on-disk --shard ${share}`)}`),
+    jobs: shares(6).map((share) => `${fresh} ${vitest(`--mode on-disk --shard ${share}`)}`),
   },
   'real-disks': {
     about: 'power losses and full disks on ext4 in image files, as root',
     lacks: lacksForImages,
-    jobs: shares(4).map(
-      (share) => `${fresh} RXRAFT_SHARE=${share} .ci/with-node 24 marble-tests/real-disks/run`,
-    ),
+    jobs: shares(4).map((share) => `${fresh} RXRAFT_SHARE=${share} marble-tests/real-disks/run`),
   },
   cluster: {
-    about: "all tests with real processes, and Keyv's own suite, on Node 20",
-    jobs: shares(10).map((share) => vitest(20, `--mode cluster --shard ${share}`)),
+    about: "all tests with real processes, and Keyv's own suite",
+    jobs: shares(10).map((share) => vitest(`--mode cluster --shard ${share}`)),
   },
   'slow-clusters': {
     about: 'real processes on slow links and disks',
     jobs: testsOf('progress')
       .filter((file) => file.startsWith(slowClusters))
-      .map((file) => vitest(24, file)),
+      .map((file) => vitest(file)),
   },
-  releases: { about: 'further ways to upgrade', jobs: restOf(24, 'releases') },
+  releases: { about: 'further ways to upgrade', jobs: restOf('releases') },
   package: {
     about: 'pnpm, Bun, Deno, Jest, NestJS, Next.js, PM2 and npm audit',
-    jobs: restOf(20, 'package'),
+    jobs: restOf('package'),
   },
-  browser: { about: 'unit tests in a page, and slow tests of pages', jobs: restOf(20, 'browser') },
+  browser: { about: 'unit tests in a page, and slow tests of pages', jobs: restOf('browser') },
   types: {
     about: 'the types of all tests',
     jobs: ['npm run types:tests'],

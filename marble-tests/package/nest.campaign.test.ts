@@ -1,4 +1,4 @@
-/** Builds and tests the project of docs/guides/nestjs.md, with the newest Nest 12 on Node 24. */
+/** Builds and tests the project of docs/guides/nestjs.md, with the newest Nest 12. */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,7 +12,6 @@ import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
-const withNode = join(root, '.ci/with-node');
 const folder = mkdtempSync(join(tmpdir(), 'rxraft-nest-'));
 const project = join(folder, 'shop');
 const page = new Snippets('docs/guides/nestjs.md', 'nest');
@@ -27,8 +26,7 @@ const write = (name: string, text: string): void => writeFileSync(join(project, 
 
 async function shell(script: string, cwd = project): Promise<string> {
   try {
-    const args = ['24', 'bash', '-ec', script];
-    return (await promisify(execFile)(withNode, args, { cwd, env })).stdout;
+    return (await promisify(execFile)('bash', ['-ec', script], { cwd, env })).stdout;
   } catch (cause) {
     // The compiler prints errors to the standard output.
     throw new Error((cause as { readonly stdout: string }).stdout, { cause });
@@ -38,7 +36,7 @@ async function shell(script: string, cwd = project): Promise<string> {
 /** Runs the built server until the test ends. */
 async function serve() {
   const [address = ''] = await freeAddresses(1);
-  const server = spawn(withNode, ['24', 'node', 'dist/main'], {
+  const server = spawn(process.execPath, ['dist/main'], {
     cwd: project,
     env: { ...env, PORT: address.split(':')[1] },
     stdio: ['ignore', 'ignore', 'inherit'],
@@ -58,8 +56,6 @@ async function serve() {
 }
 
 beforeAll(async () => {
-  // The package of Node needs its install script, which `env` forbids.
-  await promisify(execFile)(withNode, ['24', 'true']);
   const commands = /```sh\n([^]*?)```/.exec(page.text)?.[1] ?? '';
   await shell(commands, folder);
   // Without its scripts, packing does not build the package again.

@@ -1,5 +1,5 @@
 /**
- * Builds and runs a project of the newest Next.js, with the tarball, on Node 24. Next.js bundles
+ * Builds and runs a project of the newest Next.js, with the tarball. Next.js bundles
  * one copy of rxraft for `instrumentation.ts`, and others for routes and pages.
  */
 import { execFile, spawn } from 'node:child_process';
@@ -16,7 +16,6 @@ import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
-const withNode = join(root, '.ci/with-node');
 const folder = mkdtempSync(join(tmpdir(), 'rxraft-next-'));
 const project = join(folder, 'shop');
 const [web = '', live = '', peers = ''] = await freeAddresses(3);
@@ -103,7 +102,7 @@ const files: Record<string, string> = {
 
 async function shell(script: string): Promise<void> {
   try {
-    await promisify(execFile)(withNode, ['24', 'bash', '-ec', script], { cwd: project, env });
+    await promisify(execFile)('bash', ['-ec', script], { cwd: project, env });
   } catch (cause) {
     // The compiler prints errors to the standard output.
     throw new Error((cause as { readonly stdout: string }).stdout, { cause });
@@ -116,8 +115,6 @@ const hold = (seat: string): Promise<Response> =>
 let stop: (() => Promise<unknown>) | undefined;
 
 beforeAll(async () => {
-  // The package of Node needs its install script, which `env` forbids.
-  await promisify(execFile)(withNode, ['24', 'true']);
   for (const [name, text] of Object.entries(files)) {
     mkdirSync(dirname(join(project, name)), { recursive: true });
     writeFileSync(join(project, name), text);
@@ -131,8 +128,8 @@ beforeAll(async () => {
     npm install ./rxraft-*.tgz rxjs zod next react react-dom typescript @types/react @types/node
     npx next build`);
   const [host = '', port = ''] = web.split(':');
-  const args = ['24', 'node', 'node_modules/next/dist/bin/next', 'start', '-H', host, '-p', port];
-  const server = spawn(withNode, args, {
+  const args = ['node_modules/next/dist/bin/next', 'start', '-H', host, '-p', port];
+  const server = spawn(process.execPath, args, {
     cwd: project,
     env,
     stdio: ['ignore', 'ignore', 'inherit'],

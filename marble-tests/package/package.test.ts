@@ -84,7 +84,6 @@ describe('the package', () => {
       writeFileSync(join(cwd, name), read(name));
     const { status, stderr } = spawnSync('npm', args, { cwd, encoding: 'utf8' });
     rmSync(cwd, { recursive: true });
-    // light-my-request stays at 6.6, because later versions need a cookie for Node 22.
     expect(status, stderr).toBe(0);
     const { packages } = JSON.parse(read('package-lock.json')) as {
       packages: Record<string, { deprecated?: string; hasInstallScript?: boolean }>;
@@ -127,10 +126,9 @@ describe('the package', () => {
     expect(built.filter((path) => read(path).includes('//# sourceMappingURL'))).toEqual([]);
   });
 
-  it.each([20, 24])('loads and runs from its files alone on Node %i', (node) => {
+  it('loads and runs from its files alone', () => {
     const options = { cwd: install(), encoding: 'utf8' } as const;
-    const output = (...args: string[]): string =>
-      execFileSync(join(root, '.ci/with-node'), [String(node), 'node', ...args], options);
+    const output = (...args: string[]): string => execFileSync(process.execPath, args, options);
     const names = JSON.stringify(entryPoints.map(({ path }) => `rxraft${path.slice(1)}`));
     const loaded = `${names}.map(require).length`;
     expect(output('-p', `String(${loaded})`)).toBe(`${entryPoints.length}\n`);

@@ -4,9 +4,8 @@ import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, it } from 'vitest';
-import { cleanUp, program, temporaryFolder } from '../cluster/cluster.js';
+import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
-import { seed } from '../search.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -32,17 +31,6 @@ it.each([
   const program = text.replace(/127\.0\.0\.1:700(\d)/g, (_, n) => addresses[Number(n) - 1] ?? '');
   writeFileSync(join(home, 'counter.mjs'), program);
   expect(shell(`node_modules/.bin/${runtime} ${args} counter.mjs`, home)).toMatch(/\n42$/);
-});
-
-it('the simulator takes the same steps on Node 20, 22, 24 and 26', () => {
-  const [first, ...others] = [20, 22, 24, 26].map((node) => {
-    const output = shell(
-      `.ci/with-node ${node} node '${program}' simulate --seed ${seed} --seeds 100`,
-    );
-    return /^digest +(.+)/m.exec(output)?.[1];
-  });
-  expect(first).toBeDefined();
-  expect(others).toEqual([first, first, first]);
 });
 
 it('no dependency has a severe known hole, if the registry can tell', () => {

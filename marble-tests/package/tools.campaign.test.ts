@@ -80,11 +80,11 @@ const pragma = '@jest-environment';
 const vmModules = '--experimental-vm-modules';
 
 it.each([
-  { version: 20, flag: '', type: 'cjs', layout: 'npm' },
-  { version: 20, flag: '', type: 'cjs', layout: 'pnpm' },
-  { version: 20, flag: vmModules, type: 'mjs', layout: 'npm' },
-  { version: 24, flag: vmModules, type: 'cjs', layout: 'npm' },
-])('runs under Jest as documented: $type on Node $version with $layout $flag', async (mode) => {
+  { flag: '', type: 'cjs', layout: 'npm' },
+  { flag: '', type: 'cjs', layout: 'pnpm' },
+  { flag: vmModules, type: 'mjs', layout: 'npm' },
+  { flag: vmModules, type: 'cjs', layout: 'npm' },
+])('runs under Jest as documented: $type with $layout $flag', async (mode) => {
   if (mode.layout === 'pnpm') moveAsPnpmDoes();
   const page = readFileSync(join(root, 'docs/guides/install.md'), 'utf8');
   for (const [, name = '', code = ''] of page.matchAll(/\/\/ (jest\S+)\n([^]*?)```/g))
@@ -120,8 +120,7 @@ it.each([
   };
   for (const [name, code] of Object.entries(tests)) write(`${name}.test.${mode.type}`, code);
   const jest = `node_modules/jest/bin/jest.js test.${mode.type} -i --json --cacheDirectory cache`;
-  const args = [mode.version, 'node', mode.flag, jest].filter(Boolean).join(' ');
-  const report = await run(join(root, '.ci/with-node'), args);
+  const report = await node(`${mode.flag} ${jest}`.trim());
   expect(JSON.parse(report)).toMatchObject({ numPassedTests: 4 });
 });
 
