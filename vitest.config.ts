@@ -34,7 +34,7 @@ const common = {
   testTimeout: 180_000,
   hookTimeout: 180_000,
   expect: { poll: { timeout: 60_000 } },
-  experimental: { fsModuleCache: true },
+  fsModuleCache: true,
 } satisfies TestUserConfig;
 
 const unit = {

@@ -1,5 +1,5 @@
 /** Gives each property test the seed of the run. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { seed } from './search.js';
 
 fc.configureGlobal({ seed });

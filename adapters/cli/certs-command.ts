@@ -1,5 +1,5 @@
 /** The command `certs`: makes an authority, and certificates for nodes and clients. */
-import { createPrivateKey, KeyObject, randomBytes, webcrypto, X509Certificate } from 'node:crypto';
+import { createPrivateKey, KeyObject, randomBytes, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, rename, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
@@ -315,7 +315,7 @@ function validity(
 }
 
 function newKeys(): Promise<CryptoKeyPair> {
-  return webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
+  return crypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
 }
 
 function exportKey(key: CryptoKey): string {
@@ -324,7 +324,7 @@ function exportKey(key: CryptoKey): string {
 
 function importKey(pem: string): Promise<CryptoKey> {
   const bytes = createPrivateKey(pem).export({ type: 'pkcs8', format: 'der' });
-  return webcrypto.subtle.importKey('pkcs8', bytes, algorithm, false, ['sign']);
+  return crypto.subtle.importKey('pkcs8', bytes, algorithm, false, ['sign']);
 }
 
 /** Replaces the file atomically, because a running node may read it. */

@@ -33,7 +33,7 @@ export async function nodeProcess(options: KeyValueNodeOptions): Promise<void> {
   } finally {
     watch.unsubscribe();
     forceExit.unsubscribe();
-    if (process.connected) process.disconnect();
+    if (process.connected) process.disconnect?.();
   }
 }
 

@@ -6,6 +6,7 @@ import { betterAuth } from 'better-auth';
 import { toNodeHandler } from 'better-auth/node';
 import express from 'express';
 import type { ServerBuild } from 'react-router';
+import { RouterContextProvider } from 'react-router';
 import { filter } from 'rxjs';
 import type { Api } from 'rxraft/app/client';
 import { startApp } from 'rxraft/app/node';
@@ -14,7 +15,7 @@ import type { User } from './model/base.js';
 import { model } from './model/index.js';
 
 declare module 'react-router' {
-  interface AppLoadContext {
+  interface RouterContextProvider {
     readonly session: { user: User; api: Api<typeof model> } | null;
   }
 }
@@ -68,7 +69,8 @@ web.use(
     build: await serveAssets(),
     getLoadContext: async (request) => {
       const user = await authenticate(request);
-      return { session: user && { user, api: node.as(user) } };
+      const session = user && { user, api: node.as(user) };
+      return Object.assign(new RouterContextProvider(), { session });
     },
   }),
 );

@@ -2,7 +2,7 @@
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { Command } from 'commander';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { firstValueFrom, noop } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
@@ -115,7 +115,7 @@ describe('slow queries', () => {
     expect(warn.mock.calls.join()).toContain('query count');
   });
 
-  it('read an earlier state as it was', () => {
+  it('read an earlier state as it was', async () => {
     const key = fc.constantFrom(...Array.from('abcdefg'));
     const writes = fc.array(fc.tuple(key, fc.option(fc.nat(9), { freq: 2 })));
     const property = fc.property(writes, writes, key, key, (before, after, start, end) => {
@@ -138,7 +138,7 @@ describe('slow queries', () => {
       after.forEach(write);
       expect(read(new EarlierReader(state, replaced))).toBe(expected);
     });
-    fc.assert(property, { numRuns: 1000 });
+    await fc.assert(property, { numRuns: 1000 });
   });
 });
 

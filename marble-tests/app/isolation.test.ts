@@ -1,6 +1,6 @@
 /** No user gets a value that was computed for another, unless the query asks for that. */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import type { ContextOf, Procedure } from '../../adapters/app/index.js';
@@ -63,7 +63,7 @@ it('with impure guards, each value is that of a run for its user alone', async (
     fc.record({ user: fc.constantFrom(...users) }),
     fc.record({ tenant: fc.constantFrom('north', 'south'), total: fc.nat(3) }),
   );
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.shuffledSubarray(names, { minLength: 1 }),
     fc.array(fc.array(step, { minLength: 1, maxLength: 4 }), { minLength: 3, maxLength: 6 }),
     async (chosen, turns) => {

@@ -1,6 +1,6 @@
 /** Results and inputs on their way through JSON. */
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { firstValueFrom } from 'rxjs';
 import { expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
@@ -37,8 +37,8 @@ it.each<[string, unknown]>([
   }
 });
 
-it('writes any JSON value unchanged', () => {
-  for (const value of fc.sample(fc.jsonValue(), { numRuns: 500 })) {
+it('writes any JSON value unchanged', async () => {
+  for (const value of await fc.sample(fc.jsonValue(), { numRuns: 500 })) {
     expect(jsonOf({ toJSON: () => value })).toBe(JSON.stringify(value));
   }
 });

@@ -1,5 +1,5 @@
 /** Indexes with an entry for each element of a list. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
 import type { Database, ReadOnlyDatabase } from '../../adapters/app/index.js';
@@ -59,7 +59,7 @@ it('a selection has each record once, in a command and after it', async () => {
   const step = fc.tuple(fc.nat(9).map(String), fc.option(row), tag, fc.boolean(), fc.boolean());
   const { cluster, run } = start();
   const model = new Map<string, Card>();
-  for (const [key, record, text, isExact, isReversed] of fc.sample(step, {
+  for (const [key, record, text, isExact, isReversed] of await fc.sample(step, {
     numRuns: 150,
   })) {
     if (record) model.set(key, record);

@@ -1,5 +1,5 @@
 /** Live lists, and the cursors of selections. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { map } from 'rxjs';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
@@ -33,7 +33,7 @@ it.each([false, true])(
       fc.nat(150).map((n) => `c${n}`),
       fc.option(fc.nat(30), { freq: 3 }),
     );
-    for (const [at, changes] of fc.sample(change, { numRuns: 150 }).entries()) {
+    for (const [at, changes] of (await fc.sample(change, { numRuns: 150 })).entries()) {
       if (at % 6 === 0) list.more();
       if (at % 40 === 0) void cluster.node('a').disconnect({ name: 'ann' });
       await put(changes);

@@ -1,5 +1,5 @@
 /** Differences of values, and what the subscribers of a page make of them. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { concat, firstValueFrom, from, of, startWith, switchMap, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { connect, preload } from '../../adapters/app/client/connect.js';
@@ -28,7 +28,7 @@ const { alike } = fc.letrec((tie) => ({
 it.each([
   ['any two JSON values', fc.jsonValue()],
   ['values with many equal parts', alike],
-])('a patch gives the very text of the new value: %s', (_, values) => {
+])('a patch gives the very text of the new value: %s', async (_, values) => {
   let patches = 0;
   const property = fc.property(values.map(viaJson), values.map(viaJson), (first, second) => {
     for (const [old, fresh] of [
@@ -44,7 +44,7 @@ it.each([
       patches += Number(patch !== null);
     }
   });
-  fc.assert(property, { numRuns: 1000 });
+  await fc.assert(property, { numRuns: 1000 });
   expect(patches).toBeGreaterThan(1000);
 });
 

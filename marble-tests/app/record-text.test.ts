@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { parseRecord, recordText } from '../../adapters/app/admin/record-text.js';
 import { plainValues } from '../../adapters/app/model/users.js';
@@ -18,12 +18,12 @@ const { value } = fc.letrec((tie) => ({
   ),
 }));
 
-it('each stored value returns from its text', () => {
+it('each stored value returns from its text', async () => {
   const property = fc.property(value, (given) => {
     const stored = plainValues.decode(plainValues.encode(given));
     expect(parseRecord(recordText(stored))).toStrictEqual(stored);
   });
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });
 
 it.each(['1970-01-01', '1970-01-01 00:00:00Z', '1970-01-01T05:30+0530'])('reads %s', ($date) => {

@@ -1,5 +1,5 @@
 /** Indexes that outlast their program, compared with those that are built from all records. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, expect, it } from 'vitest';
 import { z } from 'zod';
 import type { Catalogue } from '../../adapters/app/data/catalogue.js';
@@ -151,7 +151,7 @@ const steps = fc.oneof(
   { weight: 1, arbitrary: fc.constant({ isSnapshot: true }) },
 );
 
-it('equals the indexes of a node in memory, after any writes, steps and deploys', () => {
+it('equals the indexes of a node in memory, after any writes, steps and deploys', async () => {
   const property = fc.property(
     fc.array(fc.record({ t: tables, u: tables }, some), { minLength: 3, maxLength: 3 }),
     fc.array(writes, { minLength: 50, maxLength: 60 }),
@@ -170,7 +170,7 @@ it('equals the indexes of a node in memory, after any writes, steps and deploys'
       expect(node.derived.size).toBe(node.check().derived.size);
     },
   );
-  fc.assert(property, { numRuns: 40 });
+  await fc.assert(property, { numRuns: 40 });
 });
 
 const indexes = { byA: ['a'], byB: ['b'] };

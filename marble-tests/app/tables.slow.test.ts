@@ -1,5 +1,5 @@
 /** Tables and indexes against a sorted list. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import type { Database, ReadOnlyDatabase, Selection } from '../../adapters/app/index.js';
@@ -107,7 +107,7 @@ function writeModel(model: Map<string, Row>, id: string, record: Row | null): un
 it.each([seed, seed + 1, seed + 2])(
   'reads equal the model, with pending writes and after snapshots: seed %i',
   async (seed) => {
-    const steps = fc.sample(step, { seed, numRuns: 240 });
+    const steps = await fc.sample(step, { seed, numRuns: 240 });
     const program = app({
       step: command.internal(z.number(), ({ db }, at) => {
         const { writes = [], reads = [], isRefused } = steps[at] ?? {};
@@ -141,7 +141,7 @@ it.each([seed, seed + 1, seed + 2])(
     }
     cluster.cut$.next([]);
     await cluster.deploy(program, ['b']);
-    const reads = fc.sample(read, { seed, numRuns: 100 });
+    const reads = await fc.sample(read, { seed, numRuns: 100 });
     for (const id of cluster.ids) {
       const found = await cluster.select((db) => reads.map((how) => actual(db, how)), id);
       expect(found).toEqual(reads.map((how) => expected(model, how)));

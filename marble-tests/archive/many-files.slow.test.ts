@@ -4,7 +4,7 @@ import promises from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import type { Moment } from '../../adapters/archive/index.js';
 import { readVersions, verifySource, withPast } from '../../adapters/archive/index.js';
@@ -261,7 +261,7 @@ describe('files that are gone', () => {
     });
     const losses = fc.array(fc.nat(), { maxLength: 3 });
     const nodes = fc.array(node, { minLength: 1, maxLength: 3 });
-    const property = fc.asyncProperty(nodes, losses, fc.boolean(), async (all, lost, isBucket) => {
+    const property = fc.property(nodes, losses, fc.boolean(), async (all, lost, isBucket) => {
       const folder = await archiveOf(Object.fromEntries(all.map((each, at) => [`h/${at}`, each])));
       const remove = (path: string) => {
         fs.rmSync(path, { force: true });

@@ -32,10 +32,10 @@ describe('a quantile', () => {
     expect(quantile([0, 10, 20], 1)).toBe(20);
   });
 
-  it('is within the range of the values', () => {
+  it('is within the range of the values', async () => {
     const value = integer({ min: -1e9, max: 1e9 });
     const share = double({ min: 0, max: 1, noNaN: true });
-    assert(
+    await assert(
       property(array(value, { minLength: 1 }), share, (list, part) => {
         const found = quantile(list, part);
         expect(found).toBeGreaterThanOrEqual(Math.min(...list) - 1e-3);

@@ -127,7 +127,7 @@ class Direction {
     private readonly to: Socket,
     private readonly random: Random,
   ) {
-    from.on('data', (bytes) => this.onData(bytes));
+    from.on('data', (bytes: Buffer) => this.onData(bytes));
     from.on('close', () => this.onData(null));
     to.on('drain', () => this.pauseOrResume());
     to.on('close', () => this.discard());

@@ -1,6 +1,6 @@
 /** Keys and values on terminals and in the audit log. */
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { forTerminal } from '../../adapters/cli/output.js';
 import { linesOf } from '../../adapters/cli/watch-command.js';
@@ -62,13 +62,13 @@ it('a watch shows where the key ends', () => {
   expect([watched('a b', 'c'), watched('a', 'b c')]).toEqual(['1 put "a b" c', '1 put a b c']);
 });
 
-it('any text can be read back', () => {
+it('any text can be read back', async () => {
   const unit = fc.constantFrom(...Array.from('a "\\\n\u009b\u200d\ufeff\u{e0001}ی💻'));
   const property = fc.property(fc.string({ unit, minLength: 1 }), (text) => {
     const shown = printable(Buffer.from(text));
     expect(shown.startsWith('"') ? JSON.parse(shown) : shown).toBe(text);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 it('the audit log has long keys whole, and a digest for the end of huge ones', () => {

@@ -5,7 +5,7 @@
 import { execSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Keyv } from 'keyv';
+import { Keyv } from 'keyv-5';
 import * as vitest from 'vitest';
 import { afterAll } from 'vitest';
 import { WebSocket } from 'ws';

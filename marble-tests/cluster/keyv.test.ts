@@ -1,5 +1,5 @@
 /** The adapter for Keyv, on three processes. `keyv-suite.campaign.test.ts` has Keyv's own tests. */
-import { Keyv } from 'keyv';
+import { Keyv } from 'keyv-5';
 import { from, lastValueFrom, toArray } from 'rxjs';
 import { afterAll, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';

@@ -1,5 +1,5 @@
 /** Values as `valueCodec` supports them. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 export const text = fc.string({ unit: 'binary' }).filter((each) => each !== '__proto__');
 export const plainValue = fc.letrec((tie) => ({

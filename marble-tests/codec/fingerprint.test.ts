@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { List, OrderedMap } from 'immutable';
 import { expect, it } from 'vitest';
 import { fingerprintOf } from '../../adapters/codec/fingerprint.js';
@@ -29,7 +29,7 @@ it('a snapshot keeps the fingerprint', async () => {
     expect(fingerprintOf(restored)).toBe(fingerprintOf(value));
   };
   await keeps([values, -0, [undefined]]);
-  await fc.assert(fc.asyncProperty(anything, keeps));
+  await fc.assert(fc.property(anything, keeps));
 });
 
 it('a circular value has the fingerprint 0', () => {

@@ -1,6 +1,6 @@
 /** States that can't be changed in place. */
 import { createNextState as produce, createSlice } from '@reduxjs/toolkit';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { List, OrderedMap, OrderedSet, Range, Record as RecordOf } from 'immutable';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
@@ -161,7 +161,7 @@ describe.each([freeze, freezeState])('%o', (frozen) => {
   });
 });
 
-it('freezes each new value of immutable collections, which go on working', () => {
+it('freezes each new value of immutable collections, which go on working', async () => {
   // These keys have equal hashes, and a node with many of them builds an index when it is read.
   const keyOf = (key: number) =>
     key
@@ -184,7 +184,7 @@ it('freezes each new value of immutable collections, which go on working', () =>
       expect(state.map.keySeq().every((each) => state.map.has(each))).toBe(true);
     }
   });
-  fc.assert(property, { numRuns: 30 });
+  await fc.assert(property, { numRuns: 30 });
 });
 
 it('takes the states of zod, immer and Redux Toolkit', () => {

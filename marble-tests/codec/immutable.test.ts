@@ -1,5 +1,5 @@
 /** States that share their structure, with the package `immutable`. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as immutable from 'immutable';
 import { List, OrderedMap, OrderedSet } from 'immutable';
 import { describe, expect, it } from 'vitest';
@@ -27,8 +27,8 @@ const value = fc.letrec((tie) => ({
 })).value;
 
 describe('immutable collections in pieces', () => {
-  it('come back as collections of the package that the program has', () => {
-    fc.assert(
+  it('come back as collections of the package that the program has', async () => {
+    await fc.assert(
       fc.property(value, (each) => {
         expect(copyOf(each)).toStrictEqual(each);
       }),
@@ -37,7 +37,7 @@ describe('immutable collections in pieces', () => {
     expect(copyOf(OrderedMap({ a: List([1]) }))).toBeInstanceOf(OrderedMap);
   });
 
-  it('have the order of the original after the same changes, so replicas agree', () => {
+  it('have the order of the original after the same changes, so replicas agree', async () => {
     const change = fc.record({ key: fc.nat(40), isDeleted: fc.boolean() });
     type Change = { readonly key: number; readonly isDeleted: boolean };
     const apply = (map: OrderedMap<number, boolean>, changes: readonly Change[]) =>
@@ -45,7 +45,7 @@ describe('immutable collections in pieces', () => {
         (all, { key, isDeleted }) => (isDeleted ? all.delete(key) : all.set(key, true)),
         map,
       );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { size: '+1' }), fc.array(change), (earlier, later) => {
         const original = apply(OrderedMap(), earlier);
         const changed = apply(original, later);

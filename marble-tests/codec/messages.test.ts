@@ -1,5 +1,5 @@
 /** Raft messages that are decoded to what was encoded, and malformed ones (failures H9). */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { pack } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
 import type { Codec } from '../../adapters/codec/values.js';
@@ -152,8 +152,8 @@ const samples: Message<Uint8Array>[] = [
 ];
 
 describe('messageCodec', () => {
-  it('decodes every message to what was encoded', () => {
-    fc.assert(
+  it('decodes every message to what was encoded', async () => {
+    await fc.assert(
       fc.property(message, (each) => {
         expect(codec.decode(codec.encode(each))).toStrictEqual(each);
       }),
@@ -349,9 +349,9 @@ function generator(seed: number): () => number {
   };
 }
 
-it('overwrites all old bytes of an allocated array', () => {
+it('overwrites all old bytes of an allocated array', async () => {
   const reusing = messageCodec(byteCodec, (length) => new Uint8Array(length).fill(0xff));
-  fc.assert(
+  await fc.assert(
     fc.property(message, (each) => {
       expect(reusing.encode(each)).toEqual(codec.encode(each));
     }),

@@ -1,5 +1,5 @@
 /** Values that are split into pieces and come back as they were, and damaged pieces. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { pack } from 'msgpackr';
 import { describe, expect, it, vi } from 'vitest';
 import { checksumOf } from '../../adapters/codec/checksum.js';
@@ -31,8 +31,8 @@ const value = fc.letrec((tie) => ({
 })).value;
 
 describe('pieces', () => {
-  it('give back the value, Maps and Sets too, wherever they split it', () => {
-    fc.assert(
+  it('give back the value, Maps and Sets too, wherever they split it', async () => {
+    await fc.assert(
       fc.property(value, pieceBytes, (each, bytes) => {
         const result = decoded(encodePieces(each, { pieceBytes: bytes }));
         expect(result).toStrictEqual(each);
@@ -41,9 +41,9 @@ describe('pieces', () => {
     );
   });
 
-  it('keep the order of keys, as valueCodec does', () => {
+  it('keep the order of keys, as valueCodec does', async () => {
     const codec = valueCodec<unknown>();
-    fc.assert(
+    await fc.assert(
       fc.property(plainValue, pieceBytes, (each, bytes) => {
         const result = decoded(encodePieces(each, { pieceBytes: bytes }));
         const expected = codec.decode(codec.encode(each));
@@ -53,8 +53,8 @@ describe('pieces', () => {
     );
   });
 
-  it('are the same when the value comes from pieces: nodes compare their checksums', () => {
-    fc.assert(
+  it('are the same when the value comes from pieces: nodes compare their checksums', async () => {
+    await fc.assert(
       fc.property(value, pieceBytes, (each, bytes) => {
         const pieces = [...encodePieces(each, { pieceBytes: bytes })];
         const again = encodePieces(decoded(pieces), { pieceBytes: bytes });
@@ -135,14 +135,14 @@ describe('damaged pieces', () => {
     expect(() => decoded(pieces.map((each) => pack(each)))).toThrow(DecodeError);
   });
 
-  it('end in a DecodeError, or in a value', () => {
+  it('end in a DecodeError, or in a value', async () => {
     const change = fc.record({ at: fc.nat(), byte: fc.nat(255) });
     const cases = fc.tuple(
       plainValue,
       pieceBytes,
       fc.array(change, { minLength: 1, maxLength: 3 }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(cases, fc.nat(), ([each, bytes, changes], missing) => {
         const pieces = [...encodePieces(each, { pieceBytes: bytes })];
         for (const { at, byte } of changes) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { stateCodec } from '../../adapters/codec/state-codec.js';
 import { DecodeError, textCodec, valueCodec } from '../../adapters/codec/values.js';
@@ -28,10 +28,10 @@ it.each([
   expect(() => stateCodec(valueCodec(options)).encode(state)).toThrow(TypeError);
 });
 
-it('throws only a DecodeError, whatever the bytes', () => {
+it('throws only a DecodeError, whatever the bytes', async () => {
   const bytes = states.encode(new Map([[1, new Set([2, 'three'])]]));
   const change = fc.tuple(fc.nat(bytes.length - 1), fc.nat(255), fc.nat(bytes.length));
-  fc.assert(
+  await fc.assert(
     fc.property(change, ([at, byte, length]) => {
       try {
         states.decode(bytes.with(at, byte).subarray(0, length));

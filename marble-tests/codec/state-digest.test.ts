@@ -1,5 +1,5 @@
 /** The digest with which an observer checks its state. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { List, OrderedMap, OrderedSet, Range } from 'immutable';
 import { expect, it } from 'vitest';
 import { encodePieces, PiecesDecoder } from '../../adapters/codec/pieces.js';
@@ -46,7 +46,7 @@ it('does not depend on the state before', () => {
   }
 });
 
-it('does not depend on how an OrderedMap or an OrderedSet came about', () => {
+it('does not depend on how an OrderedMap or an OrderedSet came about', async () => {
   const step = fc.record({ from: fc.nat(1200), count: fc.nat(600), value: fc.nat(2) });
   const property = fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
     let [map, set] = [OrderedMap<number, number>(), OrderedSet<number>()];
@@ -61,7 +61,7 @@ it('does not depend on how an OrderedMap or an OrderedSet came about', () => {
       digestOf([OrderedMap([...map]), OrderedSet([...set])]),
     );
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 it('takes many slices for a large state, and one for a small change of it', () => {

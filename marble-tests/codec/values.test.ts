@@ -1,5 +1,5 @@
 /** Values that come back from their bytes as they were, and malformed bytes (failures H). */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { pack, Packr } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
 import {
@@ -35,8 +35,8 @@ describe('byteCodec', () => {
 });
 
 describe('valueCodec', () => {
-  it('decodes plain values to what was encoded', () => {
-    fc.assert(
+  it('decodes plain values to what was encoded', async () => {
+    await fc.assert(
       fc.property(plainValue, (value) => {
         expect(values.decode(values.encode(value))).toStrictEqual(value);
       }),
@@ -148,8 +148,8 @@ describe('valueCodec', () => {
     expect(() => values.decode(bytes)).toThrow(DecodeError);
   });
 
-  it('throws only a DecodeError, whatever the bytes', () => {
-    fc.assert(
+  it('throws only a DecodeError, whatever the bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         outcome(() => values.decode(bytes));
       }),
@@ -168,8 +168,8 @@ const anything = fc.anything({
 });
 
 describe('the size of a value', () => {
-  it('is an upper bound of the encoded size', () => {
-    fc.assert(
+  it('is an upper bound of the encoded size', async () => {
+    await fc.assert(
       fc.property(anything, (value) => {
         const list = [value];
         fc.pre(validateValue(list, 64) === null);

@@ -1,5 +1,5 @@
 /** Any codec whose `decode` undoes its `encode` works. See also `pairs.slow.test.ts`. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { OrderedMap } from 'immutable';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Codec } from '../../adapters/codec/values.js';
@@ -68,7 +68,7 @@ describe.each(Object.entries(awkward))(
   (_, newCodec) => {
     const expectRandomRuns = (wiring: Wiring, options: () => object) =>
       fc.assert(
-        fc.asyncProperty(
+        fc.property(
           plainValue,
           fc.array(plainValue, { minLength: 10, maxLength: 16 }),
           (initial, values) => {

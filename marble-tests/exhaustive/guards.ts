@@ -64,7 +64,7 @@ async function mutantsOf(file: string, guard: string): Promise<Mutant[]> {
   const silent = { debug: () => undefined, info: () => undefined, isDebugEnabled: () => false };
   const { mutants } = await new Instrumenter(silent as never).instrument(
     [{ name: file, content: before, mutate: [range] }],
-    { plugins: null, excludedMutations: [], ignorers: [] },
+    { plugins: null, excludedMutations: [], ignorers: [], legacyDecorators: false },
   );
   return mutants
     .filter(({ mutatorName }) => mutatorName !== 'StringLiteral')

@@ -1,5 +1,5 @@
 /** Random commands. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Command } from '../../adapters/store/commands.js';
 
 /** Few keys, so that commands affect the same ones. */

@@ -1,5 +1,5 @@
 /** The frames between clients and nodes: encoding, limits and invalid frames. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
 import { byteCodec, DecodeError } from '../../adapters/codec/values.js';
@@ -120,8 +120,8 @@ const plain = (value: unknown): unknown =>
   );
 
 describe('a frame', () => {
-  it('decodes to the encoded request', () => {
-    fc.assert(
+  it('decodes to the encoded request', async () => {
+    await fc.assert(
       fc.property(ids, fc.boolean(), requests, (id, forwarded, request) => {
         const asked = { id, forwarded, request };
         expect(plain(decodeRequest(encodeRequest(asked)))).toEqual(plain(asked));
@@ -130,8 +130,8 @@ describe('a frame', () => {
     );
   });
 
-  it('decodes to the encoded answer', () => {
-    fc.assert(
+  it('decodes to the encoded answer', async () => {
+    await fc.assert(
       fc.property(ids, answers, (id, answer) => {
         expect(plain(decodeAnswer(encodeAnswer(id, answer)))).toEqual(plain({ id, answer }));
       }),
@@ -139,8 +139,8 @@ describe('a frame', () => {
     );
   });
 
-  it('carries the requests and answers of the store', () => {
-    fc.assert(
+  it('carries the requests and answers of the store', async () => {
+    await fc.assert(
       fc.property(storeRequests, storeAnswers, (request, [answer, sent]) => {
         const frame = encodeRequest({ id: 1, forwarded: false, request: toNodeRequest(request) });
         expect(plain(decodeStoreRequests(frame))).toEqual(plain([request]));
@@ -163,9 +163,9 @@ describe('a frame', () => {
     );
   });
 
-  it('can not be decoded as a Raft message, and the other way round (H20)', () => {
+  it('can not be decoded as a Raft message, and the other way round (H20)', async () => {
     const codec = messageCodec(byteCodec);
-    fc.assert(
+    await fc.assert(
       fc.property(ids, requests, answers, (id, request, answer) => {
         const frame = encodeRequest({ id, forwarded: false, request });
         expect(() => codec.decode(frame)).toThrow(DecodeError);
@@ -226,7 +226,7 @@ describe('an invalid frame', () => {
     expect(() => decodeRequest(packr.pack(fields))).toThrow(DecodeError);
   });
 
-  it('throws only DecodeErrors, and does not affect the next frame', () => {
+  it('throws only DecodeErrors, and does not affect the next frame', async () => {
     const valid = encodeRequest({ id: 1, forwarded: false, request: { type: 'status' } });
     const bytes = fc.oneof(
       fc.uint8Array({ maxLength: 60 }),
@@ -237,7 +237,7 @@ describe('an invalid frame', () => {
         return frame;
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, (frame) => {
         for (const decode of [decodeStoreRequests, decodeStoreAnswer]) {
           try {

@@ -11,7 +11,7 @@ const some = uniqueArray(constantFrom(...ids));
 const voters = uniqueArray(constantFrom(...ids), { minLength: 1 });
 
 describe('toJointConsensus', () => {
-  it('adds and removes voters, and promotes non-voters (S17)', () => {
+  it('adds and removes voters, and promotes non-voters (S17)', async () => {
     const changed = property(voters, some, some, (old, adding, removing) => {
       const nonVoters = ids.filter((id) => !old.includes(id) && id > 'd');
       const from = { voters: old, newVoters: [], nonVoters };
@@ -27,7 +27,7 @@ describe('toJointConsensus', () => {
         ids.filter((id) => [...old, ...newVoters, ...rest].includes(id)),
       );
     });
-    assert(changed);
+    await assert(changed);
   });
 });
 
@@ -95,7 +95,7 @@ describe('a quorum', () => {
     expect(quorumValue(clusterOf(ids.slice(0, list.length)), valueIn(list))).toBe(expected);
   });
 
-  it('B16, D6: of a joint configuration has the lower value of its two majorities (§6)', () => {
+  it('B16, D6: of a joint configuration has the lower value of its two majorities (§6)', async () => {
     const counted = property(voters, some, values, (old, next, list) => {
       const valueOf = valueIn(list);
       const nonVoters = ids.filter((id) => ![...old, ...next].includes(id));
@@ -107,6 +107,6 @@ describe('a quorum', () => {
       expect(quorumValue(config, valueOf)).toBe(value);
       expect(hasQuorum(config, (id) => valueOf(id) >= 60)).toBe(value >= 60);
     });
-    assert(counted, { numRuns: 500 });
+    await assert(counted, { numRuns: 500 });
   });
 });

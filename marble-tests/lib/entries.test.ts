@@ -88,8 +88,8 @@ function expectSame(
 }
 
 describe('a range of the log equals the list of its entries', () => {
-  it('after it was created, appended to or truncated', () => {
-    assert(
+  it('after it was created, appended to or truncated', async () => {
+    await assert(
       property(
         position,
         anyList,
@@ -116,8 +116,8 @@ describe('a range of the log equals the list of its entries', () => {
     );
   });
 
-  it('in one canonical form, without memory for commands that are undefined', () => {
-    assert(
+  it('in one canonical form, without memory for commands that are undefined', async () => {
+    await assert(
       property(position, anyList, (prev, list) => {
         const model = modelOf(prev, list);
         const range = entriesOf(

@@ -220,8 +220,8 @@ describe('a log equals the list of its entries', () => {
   it.each([
     ['with sizes', true],
     ['with estimated sizes', false],
-  ])('after random operations, %s', (_, sized) => {
-    assert(
+  ])('after random operations, %s', async (_, sized) => {
+    await assert(
       property(array(step, { maxLength: 30 }), (list) => {
         const log = new Log<string>(sized ? sizeOf : null);
         const model = new LogModel();

@@ -2,7 +2,7 @@
  * Whole clusters in situations that broke other implementations. `ManualCluster` checks the safety
  * properties of Raft at every step.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { clusterOf, comparePositions, toJointConsensus } from '../../lib/index.js';
 import { at, configProposed, dropped, readRequested, timedOut } from './alphabet.js';
@@ -290,7 +290,7 @@ describe('messages', () => {
     return best ?? 'a';
   }
 
-  it('B23: "idempotent": delivered again in any order, at any later time, they do no harm (§5.5)', () => {
+  it('B23: "idempotent": delivered again in any order, at any later time, they do no harm (§5.5)', async () => {
     const id = fc.constantFrom(...ids);
     const events = fc.oneof(
       { weight: 12, arbitrary: fc.record({ type: fc.constant('repeat'), number: fc.nat() }) },
@@ -298,7 +298,7 @@ describe('messages', () => {
       { weight: 1, arbitrary: fc.record({ type: fc.constant('crash'), id }) },
       { weight: 1, arbitrary: fc.record({ type: fc.constant('timeout'), id }) },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(events, { minLength: 20, maxLength: 120 }), (list) => {
         const { cluster, sent } = history();
         for (const event of list) {

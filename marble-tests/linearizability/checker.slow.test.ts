@@ -218,9 +218,9 @@ describe('JSON lines', () => {
 });
 
 describe('compared with the definition', () => {
-  it('gives the same result for small histories', () => {
+  it('gives the same result for small histories', async () => {
     let verdicts = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(randomHistory, (operations) => {
         const { isLinearizable } = checkHistory(operations);
         verdicts += Number(isLinearizable);
@@ -232,9 +232,9 @@ describe('compared with the definition', () => {
     expect(verdicts).toBeLessThan(1000 * scale);
   });
 
-  it('reports operations that contradict each other, whatever the outcome of the others', () => {
+  it('reports operations that contradict each other, whatever the outcome of the others', async () => {
     let failed = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(randomHistory, (operations) => {
         const [failure] = checkHistory(operations).failures;
         if (failure === undefined) return true;
@@ -267,19 +267,19 @@ const correctHistory = fc
   .map((options) => sequentialHistory(options));
 
 describe('a correct store', () => {
-  it('has linearizable histories', () => {
+  it('has linearizable histories', async () => {
     let operations = 0;
     const property = fc.property(correctHistory, (history) => {
       operations += history.length;
       return checkHistory(history).isLinearizable;
     });
-    fc.assert(property, { numRuns: 60 * scale });
+    await fc.assert(property, { numRuns: 60 * scale });
     expect(operations).toBeGreaterThan(4000 * scale);
   });
 
-  it('with a changed read: finds a value that was never written', () => {
+  it('with a changed read: finds a value that was never written', async () => {
     let changes = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(correctHistory, fc.nat(), (operations, at) => {
         const read = reads(operations)[at % Math.max(1, reads(operations).length)];
         if (read === undefined) return true;
@@ -292,9 +292,9 @@ describe('a correct store', () => {
     expect(changes).toBeGreaterThan(40 * scale);
   });
 
-  it('with a changed read: finds a later or an overwritten value', () => {
+  it('with a changed read: finds a later or an overwritten value', async () => {
     let changes = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer(), fc.nat(), (seed, at) => {
         const options = { seed, operations: 120, clients: 4, keys: 1, values: Infinity };
         const operations = sequentialHistory({ ...options, unknown: 0 });

@@ -48,7 +48,7 @@ beforeAll(async () => {
   await run(
     'npm',
     'install --prefer-offline --no-audit --no-fund --ignore-scripts ' +
-      'jest@30.5.2 jest-environment-jsdom@30.5.2 pm2@7.0.4',
+      'jest@30.5.2 jest-environment-jsdom@30.5.2 pm2@7.1.4',
   );
   const installed = join(project, 'node_modules/rxraft');
   for (const name of ['dist', 'package.json']) {

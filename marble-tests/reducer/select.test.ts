@@ -1,5 +1,5 @@
 /** `select` with a path: what it emits, and how many lookups that takes. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { List, OrderedMap, Range } from 'immutable';
 import type { Observable } from 'rxjs';
 import { BehaviorSubject, concat, NEVER, take } from 'rxjs';
@@ -164,9 +164,9 @@ describe('the changed keys of an OrderedMap', () => {
     fc.constant((map: Numbers) => map.reverse()),
   );
 
-  it('include each key whose value differs', () => {
+  it('include each key whose value differs', async () => {
     const steps = fc.array(fc.array(change, { maxLength: 3 }), { maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(0, 31, 33, 1055, 1057), steps, (size, batches) => {
         let before = numbers(size);
         for (const batch of batches) {

@@ -5,7 +5,7 @@ import { request } from 'node:http';
 import { connect } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { inspect } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { firstValueFrom, lastValueFrom, VirtualTimeScheduler } from 'rxjs';
 import { webSocket } from 'rxjs/webSocket';
 import { describe, expect, it } from 'vitest';
@@ -87,7 +87,7 @@ describe('forwarding', () => {
     ];
     const header = fc.tuple(fc.constantFrom('Origin', 'Host', 'X-Forwarded-Host'), fc.string());
     const parts = [fc.string(), fc.subarray(headers, { minLength: 2 }), fc.option(header)] as const;
-    const property = fc.asyncProperty(...parts, fc.uint8Array(), async (path, own, more, bytes) => {
+    const property = fc.property(...parts, fc.uint8Array(), async (path, own, more, bytes) => {
       const lines = [`GET /${path} HTTP/1.1`, 'Connection: Upgrade', 'Upgrade: websocket', ...own];
       const socket = connect(Number(new URL(at.url).port), '127.0.0.1');
       socket.write([...lines, ...(more ? [more.join(': ')] : []), '\r\n'].join('\r\n'));

@@ -1,12 +1,12 @@
 /** An AnswerQueue behaves like a Map whose oldest key is deleted. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Answer } from '../../adapters/replica/state/answer-queue.js';
 import { AnswerQueue } from '../../adapters/replica/state/answer-queue.js';
 
-it('finds and lists the same answers as a Map, with numbers in any order', () => {
+it('finds and lists the same answers as a Map, with numbers in any order', async () => {
   const step = fc.tuple(fc.constantFrom('add', 'add', 'find', 'removeFirst'), fc.nat(8));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 100 }), (steps) => {
       const [queue, reference] = [new AnswerQueue(), new Map<number, Answer>()];
       for (const [digest, [method, number]] of steps.entries()) {

@@ -1,5 +1,5 @@
 /** A log entry is a batch of commands, member addresses, and versions of the reducer. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
 import { DecodeError } from '../../adapters/codec/values.js';
@@ -36,8 +36,8 @@ const plain = (list: readonly LogItem[]): unknown =>
   });
 
 describe('a batch', () => {
-  it('unpacks to the packed items', () => {
-    fc.assert(
+  it('unpacks to the packed items', async () => {
+    await fc.assert(
       fc.property(fc.array(items, { maxLength: 20 }), (list) => {
         const batch = packBatch(list);
         expect(plain(unpackBatch(batch))).toEqual(plain(list));
@@ -82,8 +82,8 @@ describe('a batch', () => {
     expect(unpackBatch(undefined)).toEqual([]);
   });
 
-  it('of random bytes is unpacked or throws a DecodeError', () => {
-    fc.assert(
+  it('of random bytes is unpacked or throws a DecodeError', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         try {
           unpackBatch(bytes);

@@ -1,5 +1,5 @@
 /** `applied$` of a state machine. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { concatMap, map, of, Subject, take } from 'rxjs';
 import { expect, it } from 'vitest';
 import { clock } from '../../adapters/clock/clock.js';
@@ -256,12 +256,12 @@ it('the commands of an entry that ends the node are not emitted', () => {
   expect(seen).toEqual(['[]', 'error', '|']);
 });
 
-it('each subscriber can rebuild the state, and its cursors only grow', () => {
+it('each subscriber can rebuild the state, and its cursors only grow', async () => {
   const step = fc.oneof(
     fc.array(fc.stringMatching(/^[ab!]{1,3}$/), { minLength: 1, maxLength: 3 }),
     fc.constantFrom('restore', 'subscribe', 'unsubscribe'),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 20 }), (steps) => {
       const { machine, action$ } = running();
       const followers: { state?: string; cursor: number; stop?: () => void }[] = [];

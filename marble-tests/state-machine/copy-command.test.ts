@@ -1,5 +1,5 @@
 /** One pass copies a command. Its size and its verdict must be those of the separate passes. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { sizeOfValue, validateValue } from '../../adapters/codec/values.js';
@@ -23,8 +23,8 @@ const faults: [string, unknown][] = [
 ];
 
 describe('copyCommand', () => {
-  it('measures plain data as sizeOfValue does', () => {
-    fc.assert(
+  it('measures plain data as sizeOfValue does', async () => {
+    await fc.assert(
       fc.property(fc.array(plainValue), (command) => {
         const { copy, bytes } = copyCommand(command);
         expect(copy).toStrictEqual(command);
@@ -33,9 +33,9 @@ describe('copyCommand', () => {
     );
   });
 
-  it('calls a command plain only if it is valid', () => {
+  it('calls a command plain only if it is valid', async () => {
     const part = fc.oneof(plainValue, fc.constantFrom(...faults.map(([, each]) => each)));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(part, { maxLength: 3 }), (command) => {
         const isValid = validateValue(command, maxCommandDepth) === null;
         expect(!copyCommand(command).isPlain || isValid).toBe(true);
@@ -126,9 +126,9 @@ describe('dispatch', () => {
     expect(proposed).toEqual([new Uint8Array(length).fill(1)]);
   });
 
-  it('copies each command that it accepts, at any limit', () => {
+  it('copies each command that it accepts, at any limit', async () => {
     const command = fc.oneof(fc.uint8Array({ minLength: 1 }), fc.array(plainValue));
-    fc.assert(
+    await fc.assert(
       fc.property(command, fc.nat(6), (given, slack) => {
         const limits = { maxCommandBytes: sizeOfValue(given) + slack };
         const [copy] = propose([given], { limits }).proposed;

@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { createNextState as produce, createSlice } from '@reduxjs/toolkit';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isKeyed, OrderedMap } from 'immutable';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
@@ -188,7 +188,7 @@ describe.each(levels)('on %s', (level) => {
   const options = { seed, endOnFailure: true, numRuns: sized({ gate: 4, campaign: 60 }) };
 
   it.each(Object.entries(correct))('a correct reducer is never refused: %s', async (_, make) => {
-    const property = fc.asyncProperty(entries, stepsOf(false), async (every, steps) => {
+    const property = fc.property(entries, stepsOf(false), async (every, steps) => {
       for (const { message } of await run(level, make(), every, steps)) {
         expect(message).toBe('the reducer threw: not enough');
       }
@@ -198,7 +198,7 @@ describe.each(levels)('on %s', (level) => {
 
   it.each(Object.entries(faulty))('a faulty one never makes nodes differ: %s', async (_, make) => {
     let errors = 0;
-    const property = fc.asyncProperty(entries, stepsOf(true), async (every, steps) => {
+    const property = fc.property(entries, stepsOf(true), async (every, steps) => {
       for (const error of await run(level, make(), every, steps)) {
         expect(['CommandFailed', 'NotApplied', 'StateDiffers', 'ReplayDiffers']).toContain(
           error.name,

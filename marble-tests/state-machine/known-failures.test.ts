@@ -1,7 +1,7 @@
 /**
  * Known failures of the state machine (§5.3). `../known-failures.test.ts` lists all of them.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import type { CommandPosition } from '../../adapters/state-machine/state-machine.js';
@@ -63,8 +63,8 @@ const entries = fc.oneof(
 );
 
 describe('two replicas of one log', () => {
-  it('E15: have one state at each index, however it was sliced, or restored (§5.3)', () => {
-    fc.assert(
+  it('E15: have one state at each index, however it was sliced, or restored (§5.3)', async () => {
+    await fc.assert(
       fc.property(
         fc.array(entries, { minLength: 4, maxLength: 30 }),
         fc.array(fc.integer({ min: 1, max: 5 }), { minLength: 30, maxLength: 30 }),

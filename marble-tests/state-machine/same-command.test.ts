@@ -1,6 +1,6 @@
 /** The reducer of each node gets the same command, or the command is refused. */
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Subject } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { packEntries, unpackEntries } from '../../adapters/codec/entries.js';
@@ -82,8 +82,8 @@ describe.each([{}, { copyCommands: false }, { sizeOf: () => 1 }])('with %o', (op
     expect(errors).toEqual([expect.stringMatching(/^CommandTooLarge/)]);
   });
 
-  it('the log has what valueCodec decodes', () => {
-    fc.assert(
+  it('the log has what valueCodec decodes', async () => {
+    await fc.assert(
       fc.property(plainValue, fc.boolean(), (value, isShared) => {
         const command = isShared ? [value, value] : [value];
         const decoded = values.decode(values.encode([command]));

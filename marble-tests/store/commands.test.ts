@@ -1,5 +1,5 @@
 /** The encoding of key-value commands, and their limits. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DecodeError } from '../../adapters/codec/values.js';
 import type { Command } from '../../adapters/store/commands.js';
@@ -26,8 +26,8 @@ function plain(command: Command): unknown {
   );
 }
 
-it('decoding returns the encoded command', () => {
-  fc.assert(
+it('decoding returns the encoded command', async () => {
+  await fc.assert(
     fc.property(commands, (command) => {
       expect(plain(decodeCommand(encodeCommand(command)))).toEqual(plain(command));
     }),
@@ -35,7 +35,7 @@ it('decoding returns the encoded command', () => {
   );
 });
 
-it('decoding random bytes returns a command or throws a DecodeError', () => {
+it('decoding random bytes returns a command or throws a DecodeError', async () => {
   const key = new Uint8Array([7]);
   const good = encodeCommand({ type: 'delete', key, condition: key });
   for (let length = 0; length < good.length; length += 1) {
@@ -43,7 +43,7 @@ it('decoding random bytes returns a command or throws a DecodeError', () => {
     expect(() => validateEncoded(good.subarray(0, length))).toThrow(DecodeError);
   }
   expect(() => decodeCommand(Buffer.concat([good, key]))).toThrow(DecodeError);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
       try {
         decodeCommand(bytes);

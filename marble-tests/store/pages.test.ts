@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { PageFile } from '../../adapters/storage/page-file.js';
 import type { Link } from '../../adapters/store/disk/block.js';
@@ -7,9 +7,9 @@ import { headId, pageLimits, Pages } from '../../adapters/store/disk/pages.js';
 import { MemoryFile } from './memory-file.js';
 import { withSmallCache } from './records-in-file.js';
 
-it('a link has its id, checksum and amount in 6, 4 and 6 bytes, big-endian', () => {
+it('a link has its id, checksum and amount in 6, 4 and 6 bytes, big-endian', async () => {
   const bits = (count: number) => fc.bigInt(0n, 2n ** BigInt(count) - 1n).map(Number);
-  fc.assert(
+  await fc.assert(
     fc.property(bits(48), bits(32), bits(48), (id, checksum, amount) => {
       const expected = Buffer.alloc(16);
       expected.writeUIntBE(id, 0, 6);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, expect, it } from 'vitest';
 import { OrderedMap } from '../../adapters/store/engine/ordered-map.js';
 import { fieldsOf } from '../../adapters/store/record.js';
@@ -11,7 +11,7 @@ beforeEach(() => {
   return () => void Object.assign(sortLimits, usual);
 });
 
-it('sorts any keys, and leaves nothing in its tree', () => {
+it('sorts any keys, and leaves nothing in its tree', async () => {
   const key = fc.string({ unit: fc.constantFrom('\0', 'a', '\xff', 'long'.repeat(60)) });
   const property = fc.property(fc.uniqueArray(key, { maxLength: 100, size: 'max' }), (keys) => {
     const scratch = new OrderedMap();
@@ -21,7 +21,7 @@ it('sorts any keys, and leaves nothing in its tree', () => {
     expect([...sorter.sorted()].flat().map(fieldsOf)).toEqual([...keys].sort().map(recordOf));
     expect(scratch.size).toBe(0);
   });
-  fc.assert(property, { numRuns: 30 });
+  await fc.assert(property, { numRuns: 30 });
 });
 
 it('holds only a chunk of each merged run in memory, however many runs there are', () => {

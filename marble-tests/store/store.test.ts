@@ -1,5 +1,5 @@
 /** The key-value store against a simple model, and its snapshots. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { StoreAdmission } from '../../adapters/key-value/admission.js';
 import { admissionError } from '../replica/admission-error.js';
@@ -42,7 +42,7 @@ describe('the store', () => {
   it('does what a list of pairs would do, also when it starts again from a snapshot', async () => {
     const steps = fc.array(fc.oneof({ weight: 9, arbitrary: commands }, fc.constant('restart')));
     await fc.assert(
-      fc.asyncProperty(steps, keys, async (list, key) => {
+      fc.property(steps, keys, async (list, key) => {
         const model = new Model();
         let store = new Store();
         for (const step of list) {

@@ -1,5 +1,5 @@
 /** Recorded nodes do the same again: from their start, and from any state in the recording. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import type { FaultKind } from '../../adapters/testing/index.js';
 import { simulate } from '../../adapters/testing/index.js';
@@ -89,11 +89,11 @@ it('are aligned by their messages if a clock is a minute ahead, and drifts', asy
   );
 });
 
-it('packs any text and number, and restores them as JSON', () => {
+it('packs any text and number, and restores them as JSON', async () => {
   const numbers = fc.oneof(fc.nat(40), fc.integer(), fc.maxSafeInteger(), fc.double());
   const pairs = fc.array(fc.tuple(fc.string({ unit: 'binary-ascii' }), numbers), { size: 'large' });
   const json = new PackedJson();
-  fc.assert(
+  await fc.assert(
     fc.property(pairs, (list) => {
       for (const [text, number] of list) json.add`["${text}",${number}]`;
       const line = JSON.stringify(json.take());

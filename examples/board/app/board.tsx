@@ -1,7 +1,7 @@
 /** The server renders the board for its user. Then the page goes live. */
 import type { ReactNode } from 'react';
 import { useState } from 'react';
-import type { AppLoadContext, LoaderFunctionArgs, ShouldRevalidateFunction } from 'react-router';
+import type { LoaderFunctionArgs, ShouldRevalidateFunction } from 'react-router';
 import { isRouteErrorResponse, useLoaderData, useRouteError, useSearchParams } from 'react-router';
 import type { AppError } from 'rxraft/app/client';
 import { preload } from 'rxraft/app/client';
@@ -16,7 +16,7 @@ import { DeadEnd, Problem } from './parts.js';
 import { sessionOf } from './session.js';
 import { Online, TeamPanel } from './team-panel.js';
 
-export async function loader({ context, params, request }: LoaderFunctionArgs<AppLoadContext>) {
+export async function loader({ context, params, request }: LoaderFunctionArgs) {
   const session = sessionOf(context);
   const { query } = session.api;
   const board = params['board'] ?? '';

@@ -1,14 +1,14 @@
 /** The bar above all pages that need a login. */
 import type { ReactNode } from 'react';
 import { useEffect } from 'react';
-import type { AppLoadContext, LoaderFunctionArgs } from 'react-router';
+import type { LoaderFunctionArgs } from 'react-router';
 import { Link, Outlet, useLoaderData } from 'react-router';
 import { useQuery } from 'rxraft/react';
 import { status } from './api.js';
 import { Action } from './parts.js';
 import { authClient, sessionOf } from './session.js';
 
-export const loader = ({ context }: LoaderFunctionArgs<AppLoadContext>) => ({
+export const loader = ({ context }: LoaderFunctionArgs) => ({
   name: sessionOf(context).user.name,
 });
 

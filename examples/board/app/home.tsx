@@ -1,6 +1,6 @@
 /** The boards and invitations of the user. */
 import type { ReactNode } from 'react';
-import type { AppLoadContext, LoaderFunctionArgs } from 'react-router';
+import type { LoaderFunctionArgs } from 'react-router';
 import { Link, useLoaderData, useNavigate } from 'react-router';
 import { preload } from 'rxraft/app/client';
 import { usePreloadedQuery, useQuery } from 'rxraft/react';
@@ -8,7 +8,7 @@ import { api } from './api.js';
 import { Action, colorOf, Entry, Form, Problem } from './parts.js';
 import { sessionOf } from './session.js';
 
-export const loader = ({ context }: LoaderFunctionArgs<AppLoadContext>) =>
+export const loader = ({ context }: LoaderFunctionArgs) =>
   preload(sessionOf(context).api.query.boards.mine);
 
 export default function Home(): ReactNode {

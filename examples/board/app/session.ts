@@ -1,11 +1,13 @@
 import { createAuthClient } from 'better-auth/client';
-import type { AppLoadContext } from 'react-router';
+import type { RouterContextProvider } from 'react-router';
 import { redirect } from 'react-router';
 
 export const authClient = createAuthClient();
 
 /** For loaders. Sends a visitor without a session to the login. */
-export function sessionOf({ session }: AppLoadContext): NonNullable<AppLoadContext['session']> {
+export function sessionOf({
+  session,
+}: Readonly<RouterContextProvider>): NonNullable<typeof session> {
   if (!session) throw redirect('/login');
   return session;
 }

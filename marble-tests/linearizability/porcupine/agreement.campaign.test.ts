@@ -61,7 +61,7 @@ const toLines = (history: readonly Operation[]): string =>
 it('both checkers reject the same keys in 4,000 histories', async () => {
   const random = new Random(seed);
   const histories = [
-    ...fc.sample(randomHistory, { seed, numRuns: 2000 }),
+    ...(await fc.sample(randomHistory, { seed, numRuns: 2000 })),
     ...Array.from({ length: 2000 }, () => storeHistory(random)),
   ];
   const folder = temporaryFolder();

@@ -1,5 +1,5 @@
 import { deserialize, serialize } from 'node:v8';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { messageCodec } from '../../../adapters/codec/messages.js';
 import { recentBytes } from '../../../adapters/codec/recent-bytes.js';
@@ -171,7 +171,7 @@ describe('a store gets the right bytes', () => {
     expect(store(range(4, received))).toEqual(['x']);
   });
 
-  it('in any order of messages and writes', () => {
+  it('in any order of messages and writes', async () => {
     const command = fc.constantFrom<unknown>('x', 'y', 0, undefined, { n: 1 }, { n: 2 });
     const step = fc.record({
       kind: fc.constantFrom('send', 'receive', 'store'),
@@ -188,7 +188,7 @@ describe('a store gets the right bytes', () => {
         else expect(store(entries)).toEqual(commands);
       }
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 });
 
