@@ -23,7 +23,7 @@ async function bundle(outDir, input, { ssr, platform, license = false }) {
     build: {
       ssr: true,
       outDir,
-      target: 'es2022',
+      target: 'es2024',
       license,
       // Without `strict`, an import path also exports what other files need from it.
       rolldownOptions: { input, output, platform, preserveEntrySignatures: 'strict' },

@@ -28,7 +28,7 @@ async function bytesOf(contents: string): Promise<number> {
     logLevel: 'silent',
     format: 'esm',
     platform: 'browser',
-    target: 'es2022',
+    target: 'es2024',
     external: ['rxjs', 'react', '@angular/core'],
   });
   const sizes = outputFiles.map((each) => gzipSync(each.contents, { level: 9 }).length);
@@ -86,7 +86,7 @@ describe('a page with a room', () => {
       metafile: true,
       format: 'esm',
       platform: 'browser',
-      target: 'es2022',
+      target: 'es2024',
     });
     gzipBytes = gzipSync(outputFiles[0]?.contents ?? '', { level: 9 }).length;
     bytesByFile = Object.values(metafile.outputs)[0]?.inputs ?? {};

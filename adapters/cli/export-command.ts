@@ -40,8 +40,8 @@ of intended deletions before the import:
 
 With --from, a bare word is a table, so write a file as ./NAME or NAME.jsonl.
 The records are then as they were stored, without defaults, and unchecked.
-Large data needs room in TMPDIR, or before Node 22.13 in memory. A killed
-export leaves a copy of your data in TMPDIR/rxraft-past-*, so delete that.
+Large data needs room in TMPDIR. A killed export leaves a copy of your data in
+TMPDIR/rxraft-past-*, so delete that.
 `;
 
 interface ExportFlags extends ReaderFlags, SelectionFlags {
@@ -67,7 +67,7 @@ export function addExportCommand(program: Command): void {
     )
     .option('--since <moment>', 'with --deleted: only after this revision or time', parseMoment)
     .option('--hex', 'the prefix is given in hexadecimal')
-    .option('--sqlite <file>', 'write a new SQLite database instead (needs Node 22.13)')
+    .option('--sqlite <file>', 'write a new SQLite database instead')
     .option('--raw', rawHelp)
     .addHelpText('after', help)
     .allowExcessArguments()

@@ -2,7 +2,6 @@
  * The program `rxraft`: runs a cluster or a single node, and sends requests to a cluster. Commands
  * import the server, the disk store and the simulator on demand, so that the others start faster.
  */
-import { isBuiltin } from 'node:module';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
@@ -14,7 +13,6 @@ import { addBackupCommands } from './backup-commands.js';
 import { defaultPorts, nodeList } from './client-commands.js';
 import { addCertsCommand } from './certs-command.js';
 import { addClusterCommands } from './cluster-commands.js';
-import { UsageError } from './input.js';
 import { addKeyCommands } from './key-commands.js';
 import { addListCommand } from './list-command.js';
 import { addTxnCommand } from './txn-command.js';
@@ -83,7 +81,7 @@ function addServerOptions(command: Command): void {
       'wait this long for a leader; raise it for slow networks and disks (400)',
       electionTimeout,
     )
-    .option('--on-disk', 'keep the keys on disk instead of in memory (needs Node 22.13)')
+    .option('--on-disk', 'keep the keys on disk instead of in memory')
     .option(
       '--max-state <MB>',
       'limit of keys and values, also as 50GB (half of the heap; on disk, a sixth of the space)',
@@ -91,16 +89,7 @@ function addServerOptions(command: Command): void {
     )
     .option('--archive <folder>', 'keep all writes in this folder, to read or restore past data')
     .option('--archive-keep-days <days>', 'how far back the archive reaches (7)', days)
-    .option('--allow-origin <origin,…>', 'other web pages that may read and write')
-    .hook('preAction', () => requireSqlite(command.opts()));
-}
-
-function requireSqlite({ onDisk }: NodeFlags): void {
-  if (onDisk === undefined || isBuiltin('node:sqlite')) return;
-  throw new UsageError(
-    `--on-disk: it needs node:sqlite, which this runtime (Node ${process.versions.node}) lacks: ` +
-      'use Node 22.13 or later, or keep the data in memory',
-  );
+    .option('--allow-origin <origin,…>', 'other web pages that may read and write');
 }
 
 function addServerCommands(program: Command): void {

@@ -30,8 +30,8 @@ With --app, the module's default export, or its only exported app, is rehearsed.
 The module must not call startApp. The data in --from is never changed.
 With --export, the report goes to standard error, and the export lacks the
 records that fail. Triggers run, but their passes over stored records do not.
-The private copies take about twice the size of the data: in temporary SQLite
-files from Node 22.13 on, and otherwise in memory.
+The private copies take about twice the size of the data, in temporary SQLite
+files.
 
 To bring back records from before a migration, use --export, and give the
 revision before the mistake as --at. That exports the whole table, so keep only

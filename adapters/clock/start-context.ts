@@ -11,12 +11,7 @@ const hooks = globalThis.process?.getBuiltinModule?.('node:async_hooks');
 
 /** Returns a function that runs work in the current async context. Browsers have none. */
 export function captureContext(): RunInContext {
-  if (hooks === undefined) return (work) => work();
-  const copyCurrent = (): InstanceType<typeof hooks.AsyncResource> =>
-    new hooks.AsyncResource('rxraft');
-  const captured = copyCurrent();
-  // Each run gets a copy, because `enterWith` changes the current resource before Node 24.
-  return (work) => captured.runInAsyncScope(copyCurrent).runInAsyncScope(work);
+  return hooks?.AsyncLocalStorage.snapshot() ?? ((work) => work());
 }
 
 /** Has the time of `base`, and runs all work in the async context of its own creation. */

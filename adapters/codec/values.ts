@@ -2,7 +2,6 @@
  * Codecs for commands and snapshots, and the plain values that every wire and disk can hold.
  * Decoding throws only a DecodeError, whatever the bytes.
  */
-/// <reference lib="es2024.string" />
 import { detachTexts } from './detach-texts.js';
 import { heapBytesOf } from './heap-bytes.js';
 import { trusted } from './isolation.js';

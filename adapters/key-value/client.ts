@@ -55,13 +55,12 @@ export {
  *
  * `urls`: the nodes, as `host:port` or URLs. The client looks for the leader among them and asks it
  * directly; until then any node forwards the requests. Keys and values are text, unless codecs are
- * given. Throws a TypeError if an address is invalid or there is no WebSocket.
+ * given. Throws a TypeError if an address is invalid.
  *
  * @example
  * ```ts
  * import { keyValueClient } from 'rxraft/key-value';
  *
- * // On Node 20, also pass `{ webSocket: WebSocket }` with the class of the package `ws`.
  * const store = keyValueClient(['127.0.0.1:7101', '127.0.0.1:7102', '127.0.0.1:7103']);
  * await store.put('color', 'blue');
  * await store.compareAndSet('color', 'blue', 'red'); // 'done'

@@ -39,7 +39,7 @@ export interface KeyValueNodeOptions
    * Default: half of the heap. With `onDisk`, a sixth of the disk space that the node can use.
    */
   readonly maxStateBytes?: number;
-  /** Keeps the keys in a file in `folder`, not in memory. Needs Node 22.13. Default false. */
+  /** Keeps the keys in a file in `folder`, not in memory. Default false. */
   readonly onDisk?: boolean;
   /** Keeps every write in a folder, so that any past moment can be read. Default: no archive. */
   readonly archive?: ArchiveOptions | undefined;

@@ -54,13 +54,13 @@ export interface Client<Command, Result> {
 
 /**
  * Connects to the nodes of a reducer, to send them commands. `urls` has the addresses of the nodes,
- * as `host:port` or URLs. Throws a TypeError if an address is invalid or there is no WebSocket.
+ * as `host:port` or URLs. Throws a TypeError if an address is invalid.
  *
  * @example
  * ```ts
  * import { client } from 'rxraft/client';
  *
- * // The reducer of these nodes adds a number to a sum. On Node 20, also pass `webSocket`.
+ * // The reducer of these nodes adds a number to a sum.
  * const counter = client<number, number>(['127.0.0.1:7001', '127.0.0.1:7002', '127.0.0.1:7003']);
  * console.log('the sum is', await counter.dispatch(2));
  * counter.close();

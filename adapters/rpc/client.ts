@@ -19,10 +19,7 @@ import { finalAnswer, lostOutcome, unreachable } from './retry.js';
 export interface DialOptions {
   /** Name of the cluster. Nodes of another cluster refuse the connection. Default: any cluster. */
   readonly cluster?: string;
-  /**
-   * Default: the global `WebSocket`. On Node 20 pass the one of `ws`. Unlike the global one, it
-   * shows why a node has refused the client.
-   */
+  /** Default: the global `WebSocket`. That of `ws` also shows why a node refuses a client. */
   readonly webSocket?: WebSocketClass;
   /** Time limit for opening a connection. Default 3,000. */
   readonly connectTimeoutMs?: number;

@@ -1,5 +1,5 @@
 /**
- * A connection to a node, on the WebSocket of a browser, of Node 22, or of `ws`. It ends when the
+ * A connection to a node, on the WebSocket of a browser, of Node, or of `ws`. It ends when the
  * node does not accept it in time, or stops responding.
  */
 import type { Observable, SchedulerLike } from 'rxjs';
@@ -54,15 +54,6 @@ function isNodeSocket(socket: WebSocketLike | null): socket is NodeSocket {
   return socket !== null && 'on' in socket && 'ping' in socket && 'terminate' in socket;
 }
 
-/** Throws a TypeError if there is neither a given nor a global WebSocket. */
-function socketClass(given?: WebSocketClass): WebSocketClass {
-  const found = given ?? (globalThis as { readonly WebSocket?: WebSocketClass }).WebSocket;
-  if (found !== undefined) return found;
-  throw new TypeError(
-    'there is no global WebSocket: pass the one of the package ws as the option webSocket',
-  );
-}
-
 /** Takes `host:port`, or an http or ws URL with any path. Throws a TypeError for anything else. */
 export function clientUrl(address: string, cluster?: string, history?: HistoryCheck): string {
   const url = urlOf(address);
@@ -94,14 +85,14 @@ export interface Dialer {
 
 type SocketProtocol = Pick<Protocol<unknown, Typed>, 'name' | 'maxFrameBytes' | 'maxAnswerBytes'>;
 
-/** Throws a TypeError if an address is invalid or there is no WebSocket. */
+/** Throws a TypeError if an address is invalid. */
 export function webDialer(
   urls: readonly string[],
   { cluster, webSocket }: { readonly cluster?: string; readonly webSocket?: WebSocketClass },
 ): Dialer {
   if (urls.length === 0) throw new TypeError('no urls: give at least one node');
   for (const url of urls) clientUrl(url);
-  const Socket = socketClass(webSocket);
+  const Socket = webSocket ?? (WebSocket as WebSocketClass);
   return { open: (url, { name }, history) => new Socket(clientUrl(url, cluster, history), name) };
 }
 

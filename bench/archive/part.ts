@@ -1,6 +1,5 @@
 /** Measures what an archive costs an app, how far it lags, and how fast it is read. */
 import { execFile } from 'node:child_process';
-import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -29,9 +28,7 @@ export const archivePart: Part = {
   about: 'transfers with and without an archive, its lag, and the time to read it',
   async run(context) {
     const rows = await inFolder((folder) => transfers('app', folder, context));
-    if (isBuiltin('node:sqlite')) {
-      rows.push(...(await inFolder((folder) => transfers('appOnDisk', folder, context))));
-    } else context.note('The archive of tables on disk is left out: they need Node 22.13.');
+    rows.push(...(await inFolder((folder) => transfers('appOnDisk', folder, context))));
     return [...rows, await inFolder((folder) => growth(folder, context))];
   },
 };

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 const program = fileURLToPath(new URL('../../adapters/cli/main.js', import.meta.url));
 export const heapMB = 128;
 /**
- * The default of Node 20. Node 24 lets its young generation grow to the size of this whole heap,
+ * By default, Node lets its young generation grow to the size of this whole heap,
  * and then collects garbage without a pause, although only 15 MB are in use.
  */
 const semiSpaceMB = 16;

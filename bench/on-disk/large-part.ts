@@ -1,5 +1,4 @@
 /** Measures a cluster whose tables on disk are many times as large as its heaps. */
-import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { askNode } from '../../adapters/server/ask-node.js';
 import { eventually, freeAddresses } from '../cluster/node-process.js';
@@ -17,16 +16,7 @@ const maxJoinMs = 3_600_000;
 export const largePart: Part = {
   name: 'large',
   about: 'three nodes on disk with heaps of 256 MB lose their leader, and add an empty fourth',
-  async run({
-    effort,
-    states = [effort.share < 1 ? '10000x1000' : '1000000x2000'],
-    progress,
-    note,
-  }) {
-    if (!isBuiltin('node:sqlite')) {
-      note('The part large is left out: it needs Node 22.13.');
-      return [];
-    }
+  async run({ effort, states = [effort.share < 1 ? '10000x1000' : '1000000x2000'], progress }) {
     const rows: Row[] = [];
     for (const state of states.map(parseState)) {
       await inFolder(async (folder) => {

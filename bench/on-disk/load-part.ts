@@ -6,7 +6,6 @@
  * each page twice, and index entries also pass through the file while the node sorts them.
  */
 import { cpSync } from 'node:fs';
-import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { askNode } from '../../adapters/server/ask-node.js';
 import { freeAddresses } from '../cluster/node-process.js';
@@ -22,11 +21,7 @@ import { CommentsNode, elapsedMs } from './comments-node.js';
 export const loadPart: Part = {
   name: 'load',
   about: 'the CPU, the written bytes and the memory of loading tables on disk, and of new indexes',
-  async run({ effort, states = [effort.share < 1 ? '10000x100' : '300000x100'], progress, note }) {
-    if (!isBuiltin('node:sqlite')) {
-      note('The part load is left out: it needs Node 22.13.');
-      return [];
-    }
+  async run({ effort, states = [effort.share < 1 ? '10000x100' : '300000x100'], progress }) {
     const rows: Row[] = [];
     for (const state of states.map(parseState)) {
       progress(`${state.keys} records`);

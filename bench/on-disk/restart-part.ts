@@ -1,5 +1,4 @@
 /** Measures the start of an app with tables on disk, beside one with tables in memory. */
-import { isBuiltin } from 'node:module';
 import { freeAddresses } from '../cluster/node-process.js';
 import { inFolder } from '../cluster/part.js';
 import type { Part } from '../part.js';
@@ -27,11 +26,7 @@ const headings: readonly Omit<Heading, 'part'>[] = [
 export const restartPart: Part = {
   name: 'restart',
   about: 'the first answer and the memory of an app with tables on disk, beside tables in memory',
-  async run({ effort, states = [effort.share < 1 ? '10000x100' : '1000000x100'], progress, note }) {
-    if (!isBuiltin('node:sqlite')) {
-      note('The part restart is left out: it needs Node 22.13.');
-      return [];
-    }
+  async run({ effort, states = [effort.share < 1 ? '10000x100' : '1000000x100'], progress }) {
     const rows: Row[] = [];
     for (const state of states.map(parseState)) {
       progress(`${state.keys} records`);

@@ -2,7 +2,6 @@
  * Measures inserts and reads of a table with two indexes: on disk, in memory, and in Postgres.
  * Postgres is reached over a socket, with prepared statements. Each result is checked.
  */
-import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { inFolder } from '../cluster/part.js';
@@ -48,7 +47,7 @@ export const ordersPart: Part = {
       const { rounds, share } = context.effort;
       const customers = (share * allOrders) / ordersPerCustomer;
       const servers = await postgresPeers(folder, context);
-      const all = contenders(folder, servers, context).map((each) => {
+      const all = contenders(folder, servers).map((each) => {
         const contender: Contender = { ...each, customers };
         return {
           ...each,
@@ -66,15 +65,12 @@ export const ordersPart: Part = {
     }),
 };
 
-function contenders(folder: string, servers: readonly Postgres[], { note }: Context): Named[] {
-  const all: Named[] = [
+function contenders(folder: string, servers: readonly Postgres[]): Named[] {
+  return [
+    { name: 'table on disk', kind: 'disk', place: join(folder, 'disk') },
     { name: 'table in memory', kind: 'memory', place: join(folder, 'memory') },
     ...servers.map(({ name, url }): Named => ({ name, kind: 'postgres', place: url })),
   ];
-  if (isBuiltin('node:sqlite')) {
-    all.unshift({ name: 'table on disk', kind: 'disk', place: join(folder, 'disk') });
-  } else note('The table on disk is left out: it needs Node 22.13.');
-  return all;
 }
 
 /** The rounds of inserts fill the table for the reads. */

@@ -5,7 +5,6 @@
  * a commit, which is the promise of three nodes. At the end, each balance must match the
  * acknowledged transfers. The accounts fit into the cache of a node on disk.
  */
-import { isBuiltin } from 'node:module';
 import type { Measured } from '../cluster/load.js';
 import { inFolder } from '../cluster/part.js';
 import type { Context, Part } from '../part.js';
@@ -31,7 +30,7 @@ export const transfersPart: Part = {
   run: (context) =>
     inFolder(async (folder) => {
       const servers = await postgresPeers(folder, context);
-      const all = contenders(servers, context);
+      const all = contenders(servers);
       try {
         for (const each of all) await each.start(folder);
         const rows: Row[] = [];
@@ -45,19 +44,16 @@ export const transfersPart: Part = {
     }),
 };
 
-function contenders(servers: readonly Postgres[], { note }: Context): Contender[] {
-  const all = [
+function contenders(servers: readonly Postgres[]): Contender[] {
+  return [
+    new Contender('app on disk, three nodes', 'appOnDisk', 3),
     new Contender('app in memory, three nodes', 'app', 3),
     new Contender('app in memory, one node', 'app'),
     new Contender('by hand, three nodes', 'byHand', 3),
     ...servers.map(({ name, url }) => new Contender(name, 'postgres', 1, url)),
+    new Contender('SQLite, a commit a command', 'sqlite'),
+    new Contender('SQLite, a commit a turn', 'sqlitePerTurn'),
   ];
-  if (isBuiltin('node:sqlite')) {
-    all.unshift(new Contender('app on disk, three nodes', 'appOnDisk', 3));
-    all.push(new Contender('SQLite, a commit a command', 'sqlite'));
-    all.push(new Contender('SQLite, a commit a turn', 'sqlitePerTurn'));
-  } else note('SQLite and tables on disk are left out: they need Node 22.13.');
-  return all;
 }
 
 /** Compares the first contender with each of the others. */

@@ -1,22 +1,11 @@
 /** The bank in SQLite, with a sync for each commit. */
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import type { Bank, Transfer } from './bank.js';
 import { accounts, blockSize, startBalance } from './bank.js';
 import { perTurn } from './per-turn.js';
 
-/** The types of Node 20 lack this module. */
-interface Sqlite {
-  readonly DatabaseSync: new (file: string) => {
-    exec(sql: string): void;
-    prepare(sql: string): {
-      run(...values: number[]): { changes: number };
-      all(...values: number[]): { balance: number }[];
-    };
-  };
-}
-
 export function sqliteBank(folder: string, commitEach: 'command' | 'turn'): Bank {
-  const { DatabaseSync } = process.getBuiltinModule('node:sqlite') as Sqlite;
   const db = new DatabaseSync(join(folder, 'bank.db'));
   db.exec(`PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;
     CREATE TABLE accounts (id INTEGER PRIMARY KEY, balance INTEGER); BEGIN`);
@@ -37,6 +26,7 @@ export function sqliteBank(folder: string, commitEach: 'command' | 'turn'): Bank
   return {
     transfer:
       commitEach === 'turn' ? perTurn(commit) : (one) => Promise.resolve(commit([one])[0] === true),
-    balances: (first) => Promise.resolve(select.all(first, blockSize).map((row) => row.balance)),
+    balances: (first) =>
+      Promise.resolve(select.all(first, blockSize).map((row) => Number(row['balance']))),
   };
 }

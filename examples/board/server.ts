@@ -1,6 +1,5 @@
 /** One process: React Router on Express, with a node of the app. */
 import { createServer } from 'node:http';
-import { isBuiltin } from 'node:module';
 import { createRequestHandler } from '@react-router/express';
 import { betterAuth } from 'better-auth';
 import { toNodeHandler } from 'better-auth/node';
@@ -30,9 +29,7 @@ const { id, nodes, folder, port, origins } = JSON.parse(process.argv[2] ?? '') a
 
 const url = `http://127.0.0.1:${port}`;
 const login = defineLogin({ emailAndPassword: { enabled: true } });
-// Tables on disk need Node 22.13.
-const onDisk = isBuiltin('node:sqlite');
-const node = startApp(login.addTo(model), { id, nodes, folder, onDisk, timeoutMs: 10_000 });
+const node = startApp(login.addTo(model), { id, nodes, folder, onDisk: true, timeoutMs: 10_000 });
 // It reads its secret from BETTER_AUTH_SECRET.
 const auth = betterAuth({ ...login.options, baseURL: url, database: login.database(node) });
 const authenticate = login.authenticate(auth);

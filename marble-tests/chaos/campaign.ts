@@ -4,7 +4,6 @@
  * linearizability, and the traces of the nodes against a model of the paper.
  */
 import { statSync } from 'node:fs';
-import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { setImmediate as turn, setTimeout as sleep } from 'node:timers/promises';
 import { replaySteps } from '../trace/replay.js';
@@ -35,7 +34,7 @@ const firstLeaderMs = 180_000;
 /** Returns the violations, and then the last lines of the logs. `report` receives the progress. */
 export async function campaign(options: CampaignOptions): Promise<readonly string[]> {
   const { workload, nodes, seed, report } = options;
-  const isMixed = workload.hasRecords === true && isBuiltin('node:sqlite');
+  const isMixed = workload.hasRecords === true;
   const cluster = await ChaosCluster.open(nodes, seed, workload.program, isMixed);
   let keepsFolder = true;
   try {

@@ -1,6 +1,5 @@
 /** `history` of a table, and `export` with `--deleted` and `--tables`, on real archives. */
 import { readdirSync, writeFileSync } from 'node:fs';
-import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { concatMap, firstValueFrom } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -204,13 +203,9 @@ describe('an app', () => {
       'export --sqlite all.db',
       'export --raw --sqlite raw.db',
       'export --sqlite past.db --from gym --tables members,tokens',
-    ])('rxraft %s warns of the secret table, or names the Node that it needs', async (line) => {
+    ])('rxraft %s warns of the secret table', async (line) => {
       const { code, stderr } = await rxraft(line);
-      expect([code, stderr]).toEqual(
-        isBuiltin('node:sqlite')
-          ? [0, expect.stringContaining('has secret tables: tokens.\n')]
-          : [2, expect.stringContaining('with Node 22.13 or later')],
-      );
+      expect([code, stderr]).toEqual([0, expect.stringContaining('has secret tables: tokens.\n')]);
     });
   });
 });

@@ -2,7 +2,6 @@
  * The past of each history, as running nodes had it. It uses no code of the archive. The workloads
  * compare the same states with their own models.
  */
-/// <reference lib="es2023.array" />
 import { createHash } from 'node:crypto';
 import { historyNote } from '../../adapters/replica/state/notes.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';

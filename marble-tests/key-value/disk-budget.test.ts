@@ -48,13 +48,10 @@ it('sets no limit on a file system that reports no size', async () => {
 
 const place = () => ({ id: 'a', nodes: { a: '127.0.0.1:1' }, folder });
 
-it.each([
-  ['false', 'give true or false'],
-  [1, 'give true or false'],
-  [true, 'it needs node:sqlite'],
-])('without SQLite, refuses onDisk: %j before it touches the folder', (onDisk, text) => {
-  vi.spyOn(process, 'getBuiltinModule').mockReturnValue(undefined);
-  expect(() => keyValueNode({ ...place(), onDisk: onDisk as boolean })).toThrow(`onDisk: ${text}`);
+it.each<unknown>(['false', 1])('refuses onDisk: %j before it touches the folder', (onDisk) => {
+  expect(() => keyValueNode({ ...place(), onDisk: onDisk as boolean })).toThrow(
+    'onDisk: give true or false',
+  );
   expect(readdirSync(folder)).toEqual([]);
 });
 

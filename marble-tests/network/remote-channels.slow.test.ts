@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import type { Observable } from 'rxjs';
 import { merge, Subject } from 'rxjs';
 import { webSocket } from 'rxjs/webSocket';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import { pack } from '../../adapters/codec/message-pack.js';
 import { byteCodec } from '../../adapters/codec/values.js';
@@ -228,11 +228,8 @@ describe('at its limit, a receiver drops the oldest incomplete', () => {
 it.each<[string, () => unknown]>([
   ['use ws://', () => webSocketChannel('localhost:8081')],
   ['use ws://', () => webSocketChannel('ws://localhost:port')],
-  ['the option webSocket', () => webSocketChannel('ws://localhost:8081')],
   ['use webSocketChannel', () => subjectChannel('ws://localhost:8081' as never)],
   ['silenceMs', () => subjectChannel(new Subject(), { silenceMs: 0 })],
 ])('a wrong argument throws at once: %s', (text, call) => {
-  vi.stubGlobal('WebSocket', undefined);
-  onTestFinished(() => void vi.unstubAllGlobals());
   expect(call).toThrow(text);
 });

@@ -1,6 +1,7 @@
 /** `rxraft export --sqlite`, as docs/guides/operating-an-app.md has it. */
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { defineApp, table } from '../../adapters/app/index.js';
@@ -12,9 +13,6 @@ import { keyValueNode } from '../../adapters/key-value/embedded.js';
 import { cleanUp, Run, temporaryFolder } from '../cluster/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 
-const { DatabaseSync } = process.getBuiltinModule('node:sqlite') as {
-  DatabaseSync: new (path: string) => { prepare(sql: string): { all(): object[] }; close(): void };
-};
 const page = readFileSync(
   new URL('../../docs/guides/operating-an-app.md', import.meta.url),
   'utf8',
@@ -133,14 +131,6 @@ describe('the file', () => {
     const created = createDatabase(file, async () => writeFileSync(file, 'mine'));
     await expect(created).rejects.toThrow('exists');
     expect(readFileSync(file, 'utf8')).toBe('mine');
-  });
-
-  it('needs a runtime with SQLite', async () => {
-    const nodeFlags = ['--no-experimental-sqlite'];
-    const { code, stderr } = await new Run(['export', '--sqlite', file, '--from', folder], {
-      nodeFlags,
-    }).ended;
-    expect([code, stderr]).toEqual([2, expect.stringMatching(/Node\s22\.13/)]);
   });
 });
 

@@ -10,7 +10,7 @@
  *   during a rolling upgrade under load, and on the way back;
  * - a fast cluster emits the same actions at the same times as on the baseline.
  */
-import { readFileSync, statSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { inject } from 'vitest';
@@ -48,8 +48,6 @@ export class Version {
   async import<Module>(name: string): Promise<Module> {
     const file = this.entryPoints.get(name);
     if (file === undefined) throw new Error(`${this.folder} does not export ${name}`);
-    // After a `stat` of a socket, Node 20 follows no links and loads rxjs without exports.
-    statSync(file);
     return (await import(file)) as Module;
   }
 

@@ -31,9 +31,9 @@ export interface ConnectOptions {
    */
   readonly timeoutMs?: number;
   /**
-   * The class of the socket. Default: the global `WebSocket`. On Node 20, pass the `WebSocket` of
-   * the package `ws`. To send a cookie from Node, pass a subclass of that class whose constructor
-   * calls `super(url, { headers: { cookie } })`.
+   * The class of the socket. Default: the global `WebSocket`. To send a cookie from Node, pass a
+   * subclass of the `WebSocket` of the package `ws` whose constructor calls
+   * `super(url, { headers: { cookie } })`.
    */
   readonly webSocket?: new (url: string) => unknown;
 }
@@ -78,9 +78,7 @@ export function connect<A extends App>(
   const dial =
     typeof url === 'function' ? dialFunction(url, webSocket) : dialUrls(socketUrls(url), webSocket);
   if (typeof webSocket !== 'function') {
-    throw new TypeError(
-      'there is no WebSocket: give that of the package ws as the option webSocket',
-    );
+    throw new TypeError('webSocket must be a class');
   }
   if (!(timeoutMs > 0 && timeoutMs <= maxTimeoutMs)) {
     throw new TypeError(`timeoutMs must be from 1 to ${maxTimeoutMs}`);

@@ -1,8 +1,8 @@
 /** Creates an SQLite file that only its owner can read. It appears when it is complete. */
 import { randomBytes } from 'node:crypto';
 import { closeSync, fsyncSync, lstatSync, openSync, rmSync } from 'node:fs';
-import { isBuiltin } from 'node:module';
 import { dirname, resolve } from 'node:path';
+import type { DatabaseSync } from 'node:sqlite';
 import { interruptible } from '../../server/interrupt.js';
 import { isStandardOutput } from '../../server/output-file.js';
 import { fileMode, renameFile, syncFolder } from '../../storage/disk/system.js';
@@ -10,25 +10,8 @@ import { UsageError } from '../input.js';
 
 export type Cell = null | number | bigint | string | Uint8Array;
 
-/** The part of `node:sqlite` that an export uses. The types of Node 20 lack the module. */
-export interface Database {
-  exec(sql: string): void;
-  prepare(sql: string): { run(...cells: Cell[]): unknown };
-  close(): void;
-}
-
-interface Sqlite {
-  readonly DatabaseSync: new (path: string) => Database;
-}
-
-/** Throws a UsageError if the runtime lacks SQLite, or the path is not that of a new file. */
+/** Throws a UsageError if the path is not that of a new file. */
 export function requireNewDatabase(path: string): void {
-  if (!isBuiltin('node:sqlite')) {
-    throw new UsageError(
-      `--sqlite: it needs node:sqlite, which this runtime (Node ${process.versions.node}) lacks: ` +
-        'run this command with Node 22.13 or later. The nodes can keep their version',
-    );
-  }
   if (path === '' || isStandardOutput(path)) {
     throw new UsageError('--sqlite: give the name of a new file, such as shop.db');
   }
@@ -42,7 +25,7 @@ export function requireNewDatabase(path: string): void {
 /** An error or Ctrl-C leaves no file. */
 export function createDatabase(
   path: string,
-  fill: (database: Database) => Promise<void>,
+  fill: (database: DatabaseSync) => Promise<void>,
 ): Promise<void> {
   return interruptible(async (signal) => {
     const part = resolve(`${path}.${randomBytes(4).toString('hex')}.part`);
@@ -63,10 +46,10 @@ export function createDatabase(
 
 async function fillFile(
   path: string,
-  fill: (database: Database) => Promise<void>,
+  fill: (database: DatabaseSync) => Promise<void>,
   signal: AbortSignal,
 ): Promise<void> {
-  const { DatabaseSync } = process.getBuiltinModule('node:sqlite') as Sqlite;
+  const { DatabaseSync } = process.getBuiltinModule('node:sqlite');
   const database = new DatabaseSync(path);
   try {
     // Without row ids, a row takes a page of its own once it exceeds a quarter of one.

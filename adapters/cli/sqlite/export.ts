@@ -1,4 +1,5 @@
 /** What `export --sqlite` does with the tables of an app, and with the keys of a store. */
+import type { DatabaseSync } from 'node:sqlite';
 import { fromTagged } from '../../app/admin/record-text.js';
 import { errorMessage } from '../../errors.js';
 import type { RecordReader } from '../app/reader.js';
@@ -16,7 +17,7 @@ import type { Selection, SelectionFlags } from '../selection.js';
 import { noTables, prefixesOf } from '../selection.js';
 import type { KeyReader } from '../store.js';
 import { jsonKey, keyCount, pagesOf } from '../store.js';
-import type { Cell, Database } from './database.js';
+import type { Cell } from './database.js';
 import { createDatabase, requireNewDatabase } from './database.js';
 import { cellOf, Tables } from './tables.js';
 
@@ -50,7 +51,7 @@ export async function exportSqlite(
 async function save(
   file: string,
   secrets: ExportedSecrets,
-  copy: (database: Database) => AsyncIterable<string>,
+  copy: (database: DatabaseSync) => AsyncIterable<string>,
 ): Promise<void> {
   let written = 'nothing';
   const created = createDatabase(file, async (database) => {
@@ -68,7 +69,7 @@ async function save(
 async function* copyRecords(
   records: RecordReader,
   selection: Selection,
-  database: Database,
+  database: DatabaseSync,
   secrets: ExportedSecrets,
 ): AsyncGenerator<string> {
   const tables = new Tables(database, printNote);
@@ -94,7 +95,7 @@ async function* copyRecords(
 async function* copyKeys(
   store: KeyReader,
   prefix: JsonBytes,
-  database: Database,
+  database: DatabaseSync,
   secrets: ExportedSecrets,
 ): AsyncGenerator<string> {
   database.exec('create table keys (key text primary key, value, revision integer, expiresAt)');

@@ -1,6 +1,7 @@
 /** Writes records as rows. A column is added when its field first appears. */
+import type { DatabaseSync, StatementSync } from 'node:sqlite';
 import { recordText } from '../../app/admin/record-text.js';
-import type { Cell, Database } from './database.js';
+import type { Cell } from './database.js';
 
 /** SQLite allows 2,000 columns, but each one costs a byte and time in every row. */
 const maxFields = 500;
@@ -23,7 +24,7 @@ export class Tables {
   private readonly names = new Names();
 
   constructor(
-    private readonly database: Database,
+    private readonly database: DatabaseSync,
     private readonly note: Note,
   ) {}
 
@@ -45,10 +46,10 @@ class Table {
   private readonly names = new Names();
   /** The place of each column in a row. The key is at 0. */
   private readonly places = new Map<Column, number>();
-  private statement: ReturnType<Database['prepare']> | null = null;
+  private statement: StatementSync | null = null;
 
   constructor(
-    private readonly database: Database,
+    private readonly database: DatabaseSync,
     private readonly name: string,
     private readonly note: Note,
   ) {

@@ -9,6 +9,6 @@ export default defineConfig({
   build: {
     outDir: '../../../dist/adapters/lab/page',
     emptyOutDir: true,
-    target: 'es2022',
+    target: 'es2024',
   },
 });

@@ -8,7 +8,7 @@ import type { Socket, SubjectChannelOptions } from './subject-channel.js';
 import { socketChannel } from './subject-channel.js';
 
 export interface WebSocketChannelOptions extends Omit<SubjectChannelOptions, 'peer'> {
-  /** Default: the global `WebSocket`. On Node 20, pass that of the package ws. */
+  /** Default: the global `WebSocket`. */
   readonly webSocket?: new (url: string) => object;
 }
 
@@ -18,7 +18,7 @@ type RelayUrl = string | URL;
 /**
  * A channel for `channelNetwork` to all nodes at a relay. Each subscription keeps a connection,
  * and reconnects as `subjectChannel` does. The relay and each of its clients can read all data and
- * pose as any node. Throws a TypeError if the URL is invalid or there is no WebSocket.
+ * pose as any node. Throws a TypeError if the URL is invalid.
  *
  * A function for the URL is called for each connection, so it can fetch a new ticket. If it fails
  * or gives an invalid URL, `onLost` gets the cause, and the channel calls it again. The call and
@@ -39,12 +39,7 @@ export function webSocketChannel(
   options: WebSocketChannelOptions = {},
 ): Observable<PeerChannel> {
   const url$ = typeof url === 'function' ? defer(async () => url()) : of(checked(url));
-  const Socket = options.webSocket ?? (globalThis as { readonly WebSocket?: unknown }).WebSocket;
-  if (Socket === undefined) {
-    throw new TypeError(
-      'there is no global WebSocket: pass the one of the package ws as the option webSocket',
-    );
-  }
+  const Socket = options.webSocket ?? WebSocket;
   return socketChannel(() => connect(url$, Socket as SocketClass), options, false);
 }
 

@@ -9,7 +9,7 @@ const mebibyte = 2 ** 20;
 
 /**
  * The limit for long-lived objects, in bytes. V8 reports only `heapLimit`, which includes the young
- * generation: by default up to 48 MiB on Node 22, and up to 192 MiB on Node 24.
+ * generation: by default up to 192 MiB.
  */
 export function oldGenerationLimit(heapLimit: number, flags: string, workerMiB?: number): number {
   const flag = (name: string): number | undefined => {

@@ -1,8 +1,8 @@
 /** Pages as the rows of an SQLite file. This thread reads them, and another one writes. */
 import { open } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import type { DatabaseSync } from 'node:sqlite';
 import { pathToFileURL } from 'node:url';
-import { ConfigError } from '../../../lib/config.js';
 import { errorMessage } from '../../errors.js';
 import type { OpenPageFile, PageFile } from '../page-file.js';
 import { StoreError } from '../store.js';
@@ -11,20 +11,9 @@ import { recordsFileName, removeRecordsFile } from './records-file.js';
 import { SqliteReaders } from './sqlite-readers.js';
 import { SqliteWriter } from './sqlite-writer.js';
 
-/** The part of `node:sqlite` that this thread uses. The types of Node 20 lack the module. */
-interface Sqlite {
-  readonly DatabaseSync: new (path: string, options: { readOnly: boolean }) => Database;
-}
-
 interface Opened {
   readonly location: string;
   readonly retired: readonly number[];
-}
-
-interface Database {
-  exec(sql: string): void;
-  prepare(sql: string): { get(id: number): { readonly bytes: unknown } | undefined };
-  close(): void;
 }
 
 /** Past these, a fresh file replaces one that another program holds. See `Opening`. */
@@ -41,15 +30,7 @@ export function hasSqlite(): boolean {
   return process.getBuiltinModule('node:sqlite') !== undefined;
 }
 
-/** Throws a ConfigError if the runtime has no SQLite. */
 export function sqliteFile(folder: string): OpenPageFile {
-  const sqlite = process.getBuiltinModule('node:sqlite') as Sqlite | undefined;
-  if (sqlite === undefined) {
-    const text =
-      `it needs node:sqlite, which this runtime (Node ${process.versions.node}) lacks: use Node ` +
-      '22.13 or later, or keep the data in memory';
-    throw new ConfigError('onDisk', text);
-  }
   let home: string | undefined;
   return async (isFresh) => {
     home ??= resolve(folder);
@@ -61,13 +42,14 @@ export function sqliteFile(folder: string): OpenPageFile {
     } catch (error) {
       throw storeErrorOf(path, error);
     }
-    return connect(sqlite, path);
+    return connect(path);
   };
 }
 
-async function connect({ DatabaseSync }: Sqlite, path: string): Promise<PageFile> {
+async function connect(path: string): Promise<PageFile> {
+  const { DatabaseSync } = process.getBuiltinModule('node:sqlite');
   const writer = new SqliteWriter();
-  let reader: Database | undefined;
+  let reader: DatabaseSync | undefined;
   let readers: SqliteReaders | undefined;
   const close = async (): Promise<void> => {
     await readers?.close();
@@ -85,7 +67,7 @@ async function connect({ DatabaseSync }: Sqlite, path: string): Promise<PageFile
     const select = reader.prepare('select bytes from pages where id = ?');
     const read = (id: number): Uint8Array | null => {
       try {
-        const bytes = select.get(id)?.bytes;
+        const bytes = select.get(id)?.['bytes'];
         return ArrayBuffer.isView(bytes) ? (bytes as Uint8Array) : null;
       } catch (error) {
         // A stack overflow says nothing about the file.

@@ -20,7 +20,7 @@ export default defineConfig({
   build: {
     outDir: '../../../../dist/adapters/server/dashboard/page',
     emptyOutDir: true,
-    target: 'es2022',
+    target: 'es2024',
     modulePreload: false,
     rolldownOptions: {
       output: {
