@@ -5,7 +5,7 @@
 
 use noraft::{
     Action, ClusterConfig, CommitStatus, Log, LogEntries, LogEntry, LogPosition, Message, Node,
-    NodeGeneration, NodeId, Term,
+    NodeId, Term,
 };
 use std::collections::VecDeque;
 use std::io::{BufRead, Write};
@@ -28,9 +28,7 @@ impl Cluster {
             ClusterConfig::new(),
             LogEntries::from_iter(LogPosition::ZERO, entries),
         );
-        let start = |id: &NodeId| {
-            Node::restart(*id, NodeGeneration::new(1), Term::new(terms), None, log.clone())
-        };
+        let start = |id: &NodeId| Node::restart(*id, Term::new(terms), None, log.clone());
         let mut cluster = Self {
             nodes: ids.iter().map(start).collect(),
             line: VecDeque::new(),
@@ -62,7 +60,7 @@ impl Cluster {
 
     fn deliver(&mut self) {
         while let Some((to, message)) = self.line.pop_front() {
-            self.nodes[to].handle_message(&message);
+            self.nodes[to].handle_message(&message).expect("a valid message");
             self.act(to);
         }
     }
