@@ -6,8 +6,6 @@ const targets = Object.values(manifest.exports).map((target) => target.types ?? 
 const sourceOf = (target) => target.replace('./dist/', '').replace(/\.(js|d\.ts)$/, '.ts');
 
 export default {
-  // Installed on the system: for docs/picture.mjs, and for tests of certificates.
-  ignoreBinaries: ['ffmpeg', 'go', 'openssl'],
   // Run as programs, by marble-tests/package, or loaded by docs/reference.mjs.
   ignoreDependencies: ['@arethetypeswrong/cli', 'publint', 'typedoc-plugin-markdown'],
   entry: [

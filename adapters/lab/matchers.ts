@@ -15,7 +15,7 @@ import { latest } from '../views/history.js';
 import { limits } from './run/plan.js';
 import { lastValue } from './run/state-machine.js';
 
-/** For TypeScript: `declare module 'vitest' { interface Matchers<T> extends LabMatchers {} }`. */
+/** For TypeScript: `declare module 'vitest' { interface Matchers extends LabMatchers {} }`. */
 export interface LabMatchers {
   /** For each key, an order of its reads and writes explains what the clients were told. */
   toBeLinearizable: () => void;
@@ -39,7 +39,7 @@ interface Outcome {
  * import { cut, heal, lab, labMatchers, read, write, type LabMatchers } from 'rxraft/testing';
  *
  * declare module 'vitest' {
- *   interface Matchers<T> extends LabMatchers {}
+ *   interface Matchers extends LabMatchers {}
  * }
  * expect.extend(labMatchers);
  *

@@ -1,4 +1,5 @@
 /** The adapter for Keyv, on three processes. `keyv-suite.campaign.test.ts` has Keyv's own tests. */
+import { Keyv as Keyv6 } from 'keyv';
 import { Keyv } from 'keyv-5';
 import { from, lastValueFrom, toArray } from 'rxjs';
 import { afterAll, describe, expect, it } from 'vitest';
@@ -42,6 +43,18 @@ it('iterates over several pages, and clears only its own namespace', async () =>
   await adapter().clear();
   expect(await keyv.hasMany(['10', '39'])).toEqual([false, false]);
   expect(await other.get('10')).toBe('kept');
+});
+
+it('serves Keyv 6, which can share its keys with Keyv 5', async () => {
+  const keyv = new Keyv6({ store: adapter(), namespace: 'both' });
+  const older = new Keyv(adapter(), { namespace: 'both', useKeyPrefix: false });
+  await keyv.set('a', 1, 60_000);
+  await older.set('b', 2);
+  expect((await client.getEntry('keyv/both/a'))?.expiresAt).toBeLessThan(Date.now() + 120_000);
+  expect([await older.get('a'), await keyv.get('b')]).toEqual([1, 2]);
+  expect((await lastValueFrom(from(keyv.iterator()).pipe(toArray()))).join(' ')).toBe('a,1 b,2');
+  await keyv.clear();
+  expect(await keyv.hasMany(['a', 'b'])).toEqual([false, false]);
 });
 
 it('closes only a client that it has opened', async () => {
