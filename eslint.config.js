@@ -211,6 +211,10 @@ export default defineConfig(
       '@typescript-eslint/no-unnecessary-type-parameters': 'off',
       // Data from outside is checked, whatever its type says.
       '@typescript-eslint/no-unnecessary-condition': 'off',
+      // Guards write `key in Object(value)`, which can't throw, although its type is `any`.
+      '@typescript-eslint/no-unsafe-in': 'off',
+      // An annotation may repeat what the compiler infers.
+      '@typescript-eslint/no-unnecessary-type-annotations': 'off',
       // There are no enums, and the rule is slow.
       '@typescript-eslint/no-unsafe-enum-assignment': 'off',
       '@typescript-eslint/switch-exhaustiveness-check': [
@@ -263,6 +267,11 @@ export default defineConfig(
         },
       ],
     },
+  },
+  {
+    // These pass wrong or untyped arguments `as never`.
+    files: ['marble-tests/**/*.ts', 'bench/triggers/node.ts'],
+    rules: { '@typescript-eslint/no-unsafe-never': 'off' },
   },
   {
     // The TestScheduler documents `frameTimeFactor`, which its base class deprecates.

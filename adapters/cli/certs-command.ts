@@ -319,7 +319,7 @@ function newKeys(): Promise<CryptoKeyPair> {
 }
 
 function exportKey(key: CryptoKey): string {
-  return KeyObject.from(key).export({ type: 'pkcs8', format: 'pem' }).toString();
+  return KeyObject.from(key).export({ type: 'pkcs8', format: 'pem' });
 }
 
 function importKey(pem: string): Promise<CryptoKey> {

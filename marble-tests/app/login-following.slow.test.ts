@@ -17,7 +17,7 @@ async function open(options: BetterAuthOptions, change: (real: GetSession) => Ge
   const { login, cluster, a } = await startLogins(options, { onError });
   const { cookie } = await a.ask('sign-up/email', ann);
   const auth = betterAuth({ ...login.options, database: login.database(cluster.node('a')) });
-  Object.assign(auth.api, { getSession: change(auth.api.getSession as GetSession) });
+  Object.assign(auth.api, { getSession: change(auth.api.getSession) });
   const authenticate = login.authenticate(auth);
   const page = openPage(await cluster.serve('a', { authenticate }), cookie);
   const request = Object.assign(new IncomingMessage(new Socket()), { headers: { cookie } });

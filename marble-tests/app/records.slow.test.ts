@@ -137,7 +137,10 @@ it.each<[string, Schema, object, (row: Row) => object, object]>([
   [
     'the keys of a dictionary',
     z.record(z.string(), z.object({})),
-    { x: {}, constructor: { note: 1 } },
+    Object.fromEntries([
+      ['x', {}],
+      ['constructor', { note: 1 }],
+    ]),
     () => ({ y: {} }),
     { y: {} },
   ],

@@ -334,7 +334,7 @@ describe('messageCodec', () => {
         { type: 'command', command: Uint8Array.of(0xc1) },
       ]),
     });
-    expect(decoded(raw, values as never)).toBeUndefined();
+    expect(decoded(raw, values)).toBeUndefined();
   });
 });
 

@@ -2,7 +2,7 @@
  * Programs that follow the user docs of the baseline keep working. A name, command or flag may go
  * only if the changelog has it in backticks, under a later release.
  */
-import { spawnSync } from 'node:child_process';
+import { execSync, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
@@ -56,6 +56,10 @@ it('each program compiles', () => {
     mkdirSync(dirname(join(folder, path)), { recursive: true });
     writeFileSync(join(folder, path), code);
   }
+  // The baseline's board is a program for React Router 7 and Vite 8.
+  const router = 'react-router@7 @react-router/dev@7 @react-router/express@7 vite@8';
+  const flags = '--no-save --no-audit --ignore-scripts --legacy-peer-deps --prefer-offline';
+  execSync(`npm install --prefix examples/board ${flags} ${router}`, { cwd: folder });
   const compilerOptions = {
     strict: true,
     noEmit: true,

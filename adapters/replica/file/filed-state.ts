@@ -82,7 +82,7 @@ export function filedState<S>(
     keeper,
     keepLog: map((input) =>
       input.type === 'snapshotTaken'
-        ? { ...input, trailing: trailingLog(saved.sizeOf(input.data as S)) }
+        ? { ...input, trailing: trailingLog(saved.sizeOf(input.data)) }
         : input,
     ),
     around: (network, snapshots, log) =>

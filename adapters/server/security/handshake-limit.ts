@@ -40,7 +40,7 @@ export class HandshakeLimit {
     const listeners = server.listeners('connection');
     server.removeAllListeners('connection');
     server.on('connection', (socket) => {
-      this.admit(socket, () => listeners.forEach((each) => void each.call(server, socket)));
+      this.admit(socket, () => listeners.forEach((each) => each.call(server, socket)));
     });
   }
 

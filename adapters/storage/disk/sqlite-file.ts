@@ -68,7 +68,7 @@ async function connect(path: string): Promise<PageFile> {
     const read = (id: number): Uint8Array | null => {
       try {
         const bytes = select.get(id)?.['bytes'];
-        return ArrayBuffer.isView(bytes) ? (bytes as Uint8Array) : null;
+        return ArrayBuffer.isView(bytes) ? bytes : null;
       } catch (error) {
         // A stack overflow says nothing about the file.
         if (error instanceof RangeError && !('code' in error)) throw error;

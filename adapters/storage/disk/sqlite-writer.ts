@@ -121,7 +121,7 @@ export class SqliteWriter {
       this.onReply?.(this.ending);
     };
     this.thread.on('message', (reply: Reply) => this.onReply?.(reply));
-    this.thread.on('error', ({ message }) => end(message));
+    this.thread.on('error', ({ message }: Error) => end(message));
     this.thread.on('exit', () => end('the writing thread has ended'));
   }
 
