@@ -45,10 +45,13 @@ const unit = {
   expect: { ...common.expect, requireAssertions: true },
 } satisfies TestUserConfig;
 
+/** A project would otherwise also run the files of the whole suite. */
+const project = { extends: false, resolve } as const;
+
 const diskProjects = [
-  { resolve, test: { ...unit, name: 'files', include: ['marble-tests/on-disk/*.test.ts'] } },
+  { ...project, test: { ...unit, name: 'files', include: ['marble-tests/on-disk/*.test.ts'] } },
   {
-    resolve,
+    ...project,
     test: {
       ...unit,
       name: 'by default',
@@ -69,9 +72,9 @@ const diskProjects = [
 
 /** Tests on Node that control pages, and tests that run within a page. */
 const browserProjects = [
-  { resolve, test: { ...common, name: 'pages', include: ['marble-tests/browser/*.test.ts'] } },
+  { ...project, test: { ...common, name: 'pages', include: ['marble-tests/browser/*.test.ts'] } },
   {
-    resolve,
+    ...project,
     optimizeDeps: {
       include: [
         '@foxglove/crc',

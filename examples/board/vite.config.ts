@@ -6,6 +6,8 @@ export default defineConfig({
   logLevel: 'warn',
   cacheDir: 'dist/cache',
   define: { SERVERS: process.env['SERVERS'] ?? '[]' },
+  // React Router sets this only if `dependencies` has its server. Node needs it to load rxjs.
+  ssr: { resolve: { externalConditions: ['node'] } },
   // Otherwise, vite finds them during the first visit, and reloads that page.
   optimizeDeps: { include: ['rxjs', 'better-auth/client'] },
 });
