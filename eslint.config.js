@@ -215,6 +215,8 @@ export default defineConfig(
       '@typescript-eslint/no-unsafe-in': 'off',
       // An annotation may repeat what the compiler infers.
       '@typescript-eslint/no-unnecessary-type-annotations': 'off',
+      // `as never` passes a value whose type the compiler can't know, or one that must be refused.
+      '@typescript-eslint/no-unsafe-never': 'off',
       // There are no enums, and the rule is slow.
       '@typescript-eslint/no-unsafe-enum-assignment': 'off',
       '@typescript-eslint/switch-exhaustiveness-check': [
@@ -267,11 +269,6 @@ export default defineConfig(
         },
       ],
     },
-  },
-  {
-    // These pass wrong or untyped arguments `as never`.
-    files: ['marble-tests/**/*.ts', 'bench/triggers/node.ts'],
-    rules: { '@typescript-eslint/no-unsafe-never': 'off' },
   },
   {
     // The TestScheduler documents `frameTimeFactor`, which its base class deprecates.
