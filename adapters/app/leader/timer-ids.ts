@@ -2,6 +2,7 @@
  * The id of a timer is the idempotency key of its task. A call from outside sets timers with random
  * ids. A timer or a cron derives them from its own id, so that it repeats them after a restore.
  */
+// Version 2 has no CommonJS build, which the manual's configuration of Jest needs.
 import { sha256 } from '@noble/hashes/sha2.js';
 import { textCodec } from '../../codec/values.js';
 
