@@ -211,6 +211,12 @@ export default defineConfig(
       '@typescript-eslint/no-unnecessary-type-parameters': 'off',
       // Data from outside is checked, whatever its type says.
       '@typescript-eslint/no-unnecessary-condition': 'off',
+      // Guards write `key in Object(value)`, which can't throw, although its type is `any`.
+      '@typescript-eslint/no-unsafe-in': 'off',
+      // An annotation may repeat what the compiler infers.
+      '@typescript-eslint/no-unnecessary-type-annotations': 'off',
+      // `as never` passes a value whose type the compiler can't know, or one that must be refused.
+      '@typescript-eslint/no-unsafe-never': 'off',
       // There are no enums, and the rule is slow.
       '@typescript-eslint/no-unsafe-enum-assignment': 'off',
       '@typescript-eslint/switch-exhaustiveness-check': [

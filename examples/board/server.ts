@@ -1,11 +1,11 @@
 /** One process: React Router on Express, with a node of the app. */
 import { createServer } from 'node:http';
-import { isBuiltin } from 'node:module';
 import { createRequestHandler } from '@react-router/express';
 import { betterAuth } from 'better-auth';
 import { toNodeHandler } from 'better-auth/node';
 import express from 'express';
 import type { ServerBuild } from 'react-router';
+import { RouterContextProvider } from 'react-router';
 import { filter } from 'rxjs';
 import type { Api } from 'rxraft/app/client';
 import { startApp } from 'rxraft/app/node';
@@ -14,7 +14,7 @@ import type { User } from './model/base.js';
 import { model } from './model/index.js';
 
 declare module 'react-router' {
-  interface AppLoadContext {
+  interface RouterContextProvider {
     readonly session: { user: User; api: Api<typeof model> } | null;
   }
 }
@@ -29,9 +29,7 @@ const { id, nodes, folder, port, origins } = JSON.parse(process.argv[2] ?? '') a
 
 const url = `http://127.0.0.1:${port}`;
 const login = defineLogin({ emailAndPassword: { enabled: true } });
-// Tables on disk need Node 22.13.
-const onDisk = isBuiltin('node:sqlite');
-const node = startApp(login.addTo(model), { id, nodes, folder, onDisk, timeoutMs: 10_000 });
+const node = startApp(login.addTo(model), { id, nodes, folder, onDisk: true, timeoutMs: 10_000 });
 // It reads its secret from BETTER_AUTH_SECRET.
 const auth = betterAuth({ ...login.options, baseURL: url, database: login.database(node) });
 const authenticate = login.authenticate(auth);
@@ -68,7 +66,8 @@ web.use(
     build: await serveAssets(),
     getLoadContext: async (request) => {
       const user = await authenticate(request);
-      return { session: user && { user, api: node.as(user) } };
+      const session = user && { user, api: node.as(user) };
+      return Object.assign(new RouterContextProvider(), { session });
     },
   }),
 );
