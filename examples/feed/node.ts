@@ -25,7 +25,7 @@ export function createNode(cluster: string, id: string, release: number) {
   // `selectStatus` adds the lag of the peers.
   const status$ = combineLatest([node.action$.pipe(selectStatus()), node.status$]).pipe(
     map(([core, status]) => ({ ...core, ...status })),
-    shareReplay(1),
+    shareReplay({ bufferSize: 1, refCount: false }),
   );
 
   interval(5000).subscribe(() => {

@@ -1,6 +1,16 @@
 /** What a `customReplica` does on a network with streams for requests, and on one without. */
-import { BehaviorSubject, catchError, identity, map, of, pipe, Subject } from 'rxjs';
-import { switchMap, timer, zip } from 'rxjs';
+import {
+  BehaviorSubject,
+  catchError,
+  identity,
+  map,
+  of,
+  pipe,
+  Subject,
+  switchMap,
+  timer,
+  zip,
+} from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { latency, memoryNetwork, partition } from '../../adapters/network/memory-network.js';

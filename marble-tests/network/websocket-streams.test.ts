@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { firstValueFrom, lastValueFrom, Subject, take, toArray } from 'rxjs';
+import { firstValueFrom, lastValueFrom, mergeMap, Subject, take, tap, toArray } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
 import type { PeerStream, PeerStreams } from '../../adapters/network/channel/streams.js';
 import {
@@ -40,9 +40,9 @@ async function pair(tokens: Record<string, string> = {}) {
   const [a, b] = [await start('a'), await start('b')];
   const open = () => a.streams.open('b') as PeerStream;
   const echo = () =>
-    b.streams.accepted$.subscribe((stream) => {
-      stream.received$.subscribe((bytes) => stream.send(bytes));
-    });
+    b.streams.accepted$
+      .pipe(mergeMap((stream) => stream.received$.pipe(tap((bytes) => stream.send(bytes)))))
+      .subscribe();
   return { a, b, open, echo };
 }
 
