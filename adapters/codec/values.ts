@@ -38,8 +38,9 @@ export const byteCodec: Codec<Uint8Array> = /* @__PURE__ */ trusted({
   encode(value) {
     if (ArrayBuffer.isView(value) || (value as unknown) instanceof ArrayBuffer) return value;
     throw new TypeError(
-      'this value is no Uint8Array: give the store and the network a codec such as valueCodec(), ' +
-        'as their options commands and snapshots',
+      'this value is no Uint8Array. If it was one, as in a backup, do not save it as JSON. For ' +
+        'other values, give the store and the network a codec such as valueCodec(), as their ' +
+        'options commands and snapshots',
     );
   },
   decode: (bytes) => new Uint8Array(bytes),
@@ -55,7 +56,7 @@ export type WithoutCodecs<Options> = Omit<Options, 'commands' | 'snapshots'> & {
 export function withCodecs<Options extends { readonly commands: unknown }>(
   options: Options | WithoutCodecs<Options>,
 ): Options {
-  if (options.commands !== undefined) return options as Options;
+  if (options.commands !== undefined) return options;
   const { snapshots = byteCodec } = options as { readonly snapshots?: unknown };
   return { ...options, commands: byteCodec, snapshots } as unknown as Options;
 }

@@ -38,18 +38,7 @@ export interface NodeOperations {
    * the call: the state, the active `version`, and the results that a repeated `requestId` gets.
    * `seedStore` of `rxraft/storage` makes a new cluster from it, of `replica` or `customReplica`.
    * The backup is in memory as a whole. Rejects as `read` does, and with a NotApplied if the state
-   * can't be saved.
-   *
-   * @example
-   * ```ts
-   * import { writeFile } from 'node:fs/promises';
-   * import { serialize } from 'node:v8';
-   * import type { Replica } from 'rxraft/replica';
-   *
-   * declare const counter: Replica<number, number, number>; // what replica(…) returns
-   *
-   * await writeFile('monday.backup', serialize(await counter.backup()), { flush: true });
-   * ```
+   * can't be saved. `data` is bytes, so save the backup with `serialize` of node:v8, not as JSON.
    */
   readonly backup: () => Promise<ReplicaBackup>;
 }

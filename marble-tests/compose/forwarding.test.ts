@@ -82,6 +82,16 @@ describe('a follower', () => {
     });
   });
 
+  it('that stops during a command does not blame the leader', async () => {
+    const network = memoryNetwork<Bytes, Bytes>({ link: () => latency({ minimumMs: 10 }) });
+    const nodes = ids.map((id) => start(id, { network: network.node(id) }));
+    for (const node of nodes) onTestFinished(() => node.stop());
+    await nodes[1]?.dispatch(1);
+    const outcome = nodes[1]?.dispatch(1).catch(String);
+    await nodes[1]?.stop();
+    expect(await outcome).toBe('OutcomeUnknown: b has stopped before the answer came');
+  });
+
   it("on a user's network says at once that it can't forward, and names the leader", () => {
     diagram(({ expectObservable }) => {
       const network = ownNetwork();

@@ -206,10 +206,14 @@ export class LocalClient {
   private errorOf(failure: Failure): RequestError {
     // The error that ended the node says more than the lack of a leader.
     const hasNoLeader = failure.type === 'refused' && failure.reason === 'noLeader';
-    const { fault, leader$, isOutside$, current } = this.node.tracker;
+    const { fault, phase, leader$, isOutside$, current } = this.node.tracker;
     if (hasNoLeader && fault !== null) return this.endedError();
     const error = failureError(failure, leader$.value);
     if (hasNoLeader && isOutside$.value) error.message = `${current.id} ${notMemberNotice}`;
+    const isStopped = phase !== 'open' && fault === null;
+    if (isStopped && (hasNoLeader || failure.type === 'unknown')) {
+      error.message = `${current.id} has stopped before the answer came`;
+    }
     // Forwarding repeats a request that a former leader refuses, so this is its own refusal.
     if (failure.type === 'refused' && failure.reason === 'notLeader') error.message = failure.text;
     return error;
