@@ -82,14 +82,24 @@ describe('a follower', () => {
     });
   });
 
-  it('that stops during a command does not blame the leader', async () => {
-    const network = memoryNetwork<Bytes, Bytes>({ link: () => latency({ minimumMs: 10 }) });
+  it.each([
+    ['before it has sent a command', 1, 'NotLeader'],
+    ['after the leader has applied its command', 2, 'OutcomeUnknown'],
+  ])('that stops %s does not blame the leader', async (_, sum, name) => {
+    const cut$ = new BehaviorSubject(false);
+    const network = memoryNetwork<Bytes, Bytes>({
+      link: (_, to) => pipe(to === 'b' ? partition(cut$) : identity, latency({ minimumMs: 1 })),
+    });
     const nodes = ids.map((id) => start(id, { network: network.node(id) }));
     for (const node of nodes) onTestFinished(() => node.stop());
-    await nodes[1]?.dispatch(1);
-    const outcome = nodes[1]?.dispatch(1).catch(String);
-    await nodes[1]?.stop();
-    expect(await outcome).toBe('OutcomeUnknown: b has stopped before the answer came');
+    const [a, b] = nodes;
+    await b?.dispatch(1);
+    cut$.next(true);
+    const outcome = b?.dispatch(1).catch(String);
+    if (sum === 2) await expect.poll(() => a?.state).toBe(2);
+    await b?.stop();
+    expect(await outcome).toBe(`${name}: b has stopped before the answer came`);
+    expect(await a?.dispatch(0)).toBe(sum);
   });
 
   it("on a user's network says at once that it can't forward, and names the leader", () => {
