@@ -4,10 +4,9 @@
  * `replica` brings a disk and a port, for Node.
  */
 import { ConfigError } from '../../lib/config.js';
-import type { Network } from '../network/network.js';
 import { clientExtensions } from '../replica/extensions.js';
-import { withoutStreams } from '../replica/peers.js';
 import type { Returning } from '../state-machine/options.js';
+import { checkActivation } from './activation-check.js';
 import type { CustomReplica, CustomReplicaOptions } from './options.js';
 import { startCustomReplica } from './start-custom.js';
 import { withStreams } from './streams.js';
@@ -69,20 +68,8 @@ export function customReplica<
   if (options.streams !== undefined && !('accepted$' in Object(options.streams))) {
     throw new ConfigError('streams', "it must be network.streams of one of rxraft's networks");
   }
-  requireWayToActivate(options);
-  const all = { ...options, extensions: clientExtensions };
+  const all = { ...options, extensions: clientExtensions, duties: checkActivation(options) };
   return withStreams((Kind, onStarted) =>
     startCustomReplica<State, Command, Result | Returned['result']>(all, Kind, onStarted),
   );
-}
-
-/** The leader activates a new version only after it has asked each other member for its own. */
-function requireWayToActivate<State, Command, Result>(
-  options: CustomReplicaOptions<State, Command, Result>,
-): void {
-  const { id, initialVoters, network, previous } = options;
-  const way = options.connect ?? options.streams ?? (Object(network) as Network<0, 0>).streams;
-  const isAlone = Array.isArray(initialVoters) && initialVoters.join() === id;
-  if (previous === undefined || way !== undefined || isAlone || network === undefined) return;
-  throw new ConfigError('version', `it would never become active on ${id}: ${withoutStreams}`);
 }

@@ -20,7 +20,7 @@ import { ofType } from '../../lib/selectors.js';
 /** Throws a ConfigError. */
 export function startCustomReplica<State, Command, Result>(
   options: CustomReplicaOptions<State, Command, Result> &
-    Pick<CustomNodeOptions, 'steering' | 'extensions'>,
+    Partial<Pick<CustomNodeOptions, 'steering' | 'extensions' | 'duties'>>,
   Kind?: typeof ReducerMachine,
   onStarted?: (started: StartedNode) => void,
 ): Omit<CustomReplica<State, Command, Result>, AddedName> {
@@ -40,7 +40,10 @@ export function startCustomReplica<State, Command, Result>(
     ...options,
     machine,
     store: () => ('storage' in store ? readable(store) : store.then(readable)),
-    duties: [(node) => onEach(faultsOf(node), (text) => machine.warn(text))],
+    duties: [
+      (node) => onEach(faultsOf(node), (text) => machine.warn(text)),
+      ...(options.duties ?? []),
+    ],
   });
   onStarted?.(started);
   // A spread would read `state` once, instead of copying its getter.

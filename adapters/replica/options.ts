@@ -160,7 +160,8 @@ export interface NodeOptions {
   readonly scheduler?: SchedulerLike | null | undefined;
   /**
    * Connects to another node. Default: over the network, if it is one of rxraft. On another
-   * network, requests to a follower reject with NotLeader, and the option `previous` is refused.
+   * network, requests to a follower reject with NotLeader, and only a cluster of one node can
+   * activate a new `version`: a larger one refuses it.
    */
   readonly connect?: ((leader: NodeId) => Promise<Connection<NodeRequest, NodeAnswer>>) | undefined;
   /** Ends the `patienceMs` for a leader. Default: whether the connection to it has closed. */

@@ -124,8 +124,9 @@ function firstTermOf<C, S>({ term: last, entries }: Seed<C, S>): Term {
   const { index } = shownPosition({ term, index: lastPosition(entries).index });
   if (term + seededTerms <= lastSeededTerm && index <= maxIndex) return term;
   const hint =
-    'the term or the index of the source leaves no room for higher cursors: seed from its state ' +
-    'with the position { term: 1, index: 1 }, and discard all cursors of the old cluster';
+    'the term or the index of the source leaves no room for higher cursors, as after a restore ' +
+    'from the command line. Seed from { ...backup, position: { term: 1, index: 1 } }, and ' +
+    'discard all cursors and fencing numbers of the old cluster';
   throw new ConfigError('position', hint);
 }
 

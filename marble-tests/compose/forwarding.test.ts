@@ -3,7 +3,9 @@ import {
   BehaviorSubject,
   catchError,
   identity,
+  lastValueFrom,
   map,
+  noop,
   of,
   pipe,
   Subject,
@@ -16,7 +18,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { latency, memoryNetwork, partition } from '../../adapters/network/memory-network.js';
 import type { CustomReplicaOptions } from '../../adapters/reducer/custom-replica.js';
 import { ConfigError, customReplica, NotLeader } from '../../adapters/reducer/custom-replica.js';
-import { memoryStore } from '../../adapters/storage/memory-store.js';
+import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
 import { busNetwork } from '../../examples/bus-network.js';
 
 type Options = CustomReplicaOptions<number, number, number>;
@@ -124,13 +126,12 @@ describe('a new version', () => {
   };
 
   it.each([
-    ["a user's network", ownNetwork, ids],
-    ['a wrapped network without `streams`', wrapped, ids],
-    ["a user's network, for a node that joins", ownNetwork, []],
-  ])('is refused at the start on %s', (_, make, initialVoters) => {
-    const refused = () => start('a', { ...replacing, initialVoters, network: make()('a') });
+    ["a user's network", ownNetwork],
+    ['a wrapped network without `streams`', wrapped],
+  ])('is refused at the start on %s', (_, make) => {
+    const refused = () => start('a', { ...replacing, network: make()('a') });
     expect(refused).toThrow(ConfigError);
-    expect(refused).toThrow(/version.* would never become active on a: its network carries only/);
+    expect(refused).toThrow(/version.* a can't activate it, because its network carries only/);
   });
 
   async function expectDoubling(nodes: ReturnType<typeof start>[]) {
@@ -152,6 +153,31 @@ describe('a new version', () => {
     expectDoubling([
       start('a', { ...replacing, initialVoters: ['a'], network: ownNetwork()('a') }),
     ]));
+
+  it("runs on a user's network if it was active before the cluster grew; the next is refused", async () => {
+    const network = ownNetwork();
+    const disks = ids.map(() => new MemoryDisk<Bytes, Bytes>());
+    const run = (at: number, rules: Partial<Options>) => {
+      const id = ids[at] as string;
+      const own = { id, network: network(id), store: memoryStore(disks[at]), onWarning: noop };
+      const node = start(id, { ...rules, ...own, initialVoters: at === 0 ? ['a'] : [] });
+      onTestFinished(() => node.stop().catch(noop));
+      return node;
+    };
+    const a = run(0, replacing);
+    expect(await a.dispatch(1)).toBe(2);
+    const followers = [run(1, replacing), run(2, replacing)];
+    await a.changeVoters(ids);
+    await followers[0]?.stop();
+    followers[0] = run(1, replacing);
+    expect(await a.dispatch(1)).toBe(4);
+    await expect.poll(() => followers.map(({ state }) => state)).toEqual([4, 4]);
+
+    await followers[0].stop();
+    const next = run(1, { ...counter, version: 3, previous: { ...doubling, previous: counter } });
+    await expect(lastValueFrom(next.status$)).rejects.toThrow("b can't activate it");
+    expect(await a.dispatch(1)).toBe(6);
+  });
 
   it("runs on a user's network if it has no version to replace", () => {
     const network = ownNetwork();
