@@ -42,7 +42,7 @@ describe('a fourth node', () => {
     const joining = [...command, '--join', `${n1},${n2}`];
 
     const early = await ask([n1], 'add', 'n4', n4);
-    expect([early.code, early.stderr]).toEqual([1, expect.stringContaining('start it with')]);
+    expect([early.code, early.stderr]).toEqual([1, expect.stringContaining('with --join')]);
     const run = new Run(joining);
     await run.waitForOutput(/listens on/);
     expect((await ask([n4], 'get', 'x')).code).toBe(1);

@@ -52,6 +52,25 @@ const isolateLeader: Fault = (cluster) => {
   return cut(cluster, (from, to) => from === id || to === id);
 };
 
+const killFollowers: Fault = (cluster, random) =>
+  restart(
+    cluster,
+    someOf(cluster, random)
+      .filter((id) => id !== cluster.leader?.id)
+      .slice(0, 1),
+  );
+
+const struck = new WeakSet<Cluster>();
+
+/** Unlike the baseline, this version waits longer for a preferred leader that has failed again. */
+const onceToLeader =
+  (fault: Fault): Fault =>
+  (cluster, random) => {
+    if (struck.has(cluster)) return killFollowers(cluster, random);
+    struck.add(cluster);
+    return fault(cluster, random);
+  };
+
 interface Row extends Pick<ClusterOptions, 'priorities' | 'jitter'> {
   /** One of them at a time. */
   readonly faults: readonly [Fault, ...Fault[]];
@@ -70,7 +89,7 @@ const rows: Record<string, Row> = {
     jitter: (_, drawn) => (drawn < 0.8 ? 0 : 1),
   },
   priorities: {
-    faults: [killLeader, isolateLeader],
+    faults: [onceToLeader(killLeader), onceToLeader(isolateLeader)],
     lastsMs: [4000, 8000],
     priorities: { a: 0, b: 2, c: 3, e: 'never' },
   },
