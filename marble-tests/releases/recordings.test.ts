@@ -6,7 +6,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { recordedRun } from '../../adapters/lab/recording.js';
 import { replay } from '../../adapters/trace/replay.js';
 import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
-import { current, releases, type Version } from './versions.js';
+import { baseline, current, releases, type Version } from './versions.js';
 
 interface Situation {
   readonly voters?: string;
@@ -18,6 +18,13 @@ interface Situation {
 
 const removal: Situation = { oneWayMs: () => 1, removes: true };
 
+/** Each hand-over of b to a costs an election, so to the other voters b fails as the leader. */
+const failedOffers: Situation = {
+  oneWayMs: () => 1,
+  isLost: (_, ends) => ends.includes('a') && !ends.includes('b'),
+  voters: 'abcde',
+};
+
 const situations: Record<string, Situation> = {
   'a preferred node that is cut off twice': {
     oneWayMs: () => 1,
@@ -26,11 +33,7 @@ const situations: Record<string, Situation> = {
   'links that stand still for a second, every 20 seconds': {
     oneWayMs: (now) => Math.max(1, 1000 - (now % 20_000)),
   },
-  'a preferred node that reaches no voter but the leader': {
-    oneWayMs: () => 1,
-    isLost: (_, ends) => ends.includes('a') && !ends.includes('b'),
-    voters: 'abcde',
-  },
+  'a preferred node that reaches no voter but the leader': failedOffers,
   'a follower that is removed': removal,
   'writes of 450 ms': { oneWayMs: () => 1, writeMs: 450 },
   'a round trip of 2 s': { oneWayMs: (now) => (now < 3000 ? 1 : 1000) },
@@ -85,7 +88,10 @@ async function recordingsOf(version: Version, situation: Situation): Promise<str
 afterEach(cleanUp);
 
 describe.each([...releases.slice(-1), current])('a recording of $number', (version) => {
-  it.each(Object.entries(situations))('is replayed with %s', async (_, situation) => {
+  const same = Object.entries(situations).filter(
+    ([, situation]) => version === current || situation !== failedOffers,
+  );
+  it.each(same)('is replayed with %s', async (_, situation) => {
     vi.spyOn(console, 'warn').mockImplementation(() => undefined);
     const whole = await recordingsOf(version, situation);
     const cut = whole.map((text) => text.slice(text.lastIndexOf('{"recording"')));
@@ -95,6 +101,21 @@ describe.each([...releases.slice(-1), current])('a recording of $number', (versi
       expect(turns.at(-1)?.at).toBeGreaterThan(85_000);
     }
   });
+});
+
+it('a recording of the baseline shows where a failing leader now gets no offer', async () => {
+  vi.spyOn(console, 'warn').mockImplementation(() => undefined);
+  const turns = [...replay(await recordingsOf(baseline, failedOffers))];
+  const at = turns.findIndex(({ isDifferent }) => isDifferent);
+  const offersToB = ({ actions }: (typeof turns)[number]) =>
+    actions.filter(
+      (each) =>
+        each.type === 'sendMessage' && each.to === 'b' && each.message.type === 'timeoutNow',
+    );
+  expect(at).toBeGreaterThan(0);
+  expect(turns.slice(0, at + 1).flatMap(offersToB)).toHaveLength(2);
+  expect(turns.flatMap(({ error }) => error ?? [])).toEqual([]);
+  expect(turns.at(-1)?.at).toBeGreaterThan(85_000);
 });
 
 async function replayed(texts: readonly string[]): Promise<{ code: number | null; text: string }> {
