@@ -30,7 +30,8 @@ export function nodeStatusOf(node: NodeParts, running: RunningNode | null): Node
   const { addresses, options, tracker } = node;
   const { history$ } = tracker;
   const own = options.identity?.() ?? { cluster: '', address: '', pid: 0 };
-  const { id, role, term, leaderId: leader, config } = tracker.current;
+  const { id, role, term, config } = tracker.current;
+  const leader = tracker.leader$.value;
   const { commitIndex: commit, appliedIndex: applied } = tracker.current;
   const voters = uniqueNodes({ ...config, nonVoters: [] });
   const ids = voters.length > 0 ? uniqueNodes(config) : addresses.known;

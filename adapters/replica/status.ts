@@ -94,7 +94,7 @@ export class StatusTracker {
   readonly status$: BehaviorSubject<ReplicaStatus>;
   /** The last status of the running node. Reading `status$.value` throws once it has an error. */
   current: ReplicaStatus;
-  /** Emits before `status$`. Unlike there, a learner keeps a leader that has become silent. */
+  /** Emits before `status$`. It follows `roleChanged`, and so can keep a silent leader. */
   readonly leader$ = new BehaviorSubject<NodeId | null>(null);
   readonly applied$ = new Subject<LogIndex>();
   readonly config$ = new BehaviorSubject<CurrentConfig>({

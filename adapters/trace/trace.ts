@@ -58,6 +58,9 @@
  * `configuration` may precede the `append` of its entry. A message to a node that was added in the
  * same turn may follow the next message or the write of that turn.
  *
+ * A node may receive a call that no `send` has: `websocketNetwork` lets a copy of a call overtake
+ * large entries. The copy has no entries, and the `after` of an earlier call of that term.
+ *
  * Within a version, fields are only added. Any other change of the format gets a new version.
  */
 import type { OperatorFunction } from 'rxjs';

@@ -2,6 +2,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { replica } from '../../adapters/reducer/replica.js';
 import type { NodeHandle } from '../../adapters/replica/handle.js';
+import { replayNodes } from '../trace/replay.js';
 import type { Member, StartOptions } from './cluster.js';
 import { Cluster } from './cluster.js';
 import { System } from './system.js';
@@ -16,6 +17,8 @@ class CounterCluster extends Cluster {
     Member,
     ReturnType<typeof replica<number, Uint8Array, number>>
   >();
+
+  readonly traces = new Map<Member, string[]>();
 
   get terms(): (number | undefined)[] {
     return this.members.map(({ status }) => status?.term);
@@ -35,7 +38,10 @@ class CounterCluster extends Cluster {
   }
 
   protected override launch(member: Member, options: StartOptions): NodeHandle {
-    const node = replica<number, Uint8Array, number>({ ...options, ...counter });
+    const lines = this.traces.get(member) ?? [];
+    this.traces.set(member, lines);
+    const trace = (line: string): void => void lines.push(line);
+    const node = replica<number, Uint8Array, number>({ ...options, ...counter, trace });
     this.nodes.set(member, node);
     return node;
   }
@@ -79,6 +85,28 @@ it.each([
     expect(Math.floor(arrived / bytes)).toBe(crossings);
   },
 );
+
+it('the traces follow Raft, unless a passing heartbeat has a position or commit of its own', async () => {
+  const { cluster, leader, follower } = await start();
+  expect(await cluster.write(leader, 1e6)).toBe(1);
+  const traces = [...cluster.traces.values()];
+  expect(replayNodes(traces).lines).toBe(traces.flat().length);
+
+  const lines = cluster.traces.get(follower) ?? [];
+  const sent = cluster.traces.get(leader)?.join() ?? '';
+  const at = lines.findIndex((line) => {
+    const { event, message } = JSON.parse(line) as { event: string; message?: object };
+    return (
+      event === 'receive' && line.includes('"round"') && !sent.includes(JSON.stringify(message))
+    );
+  });
+  const passing = lines[at] ?? '';
+  expect(passing).toContain('"list":[]');
+  for (const field of [/(?<="after":\{"term":\d+,"index":)\d+/, /(?<="commitIndex":)\d+/]) {
+    lines[at] = passing.replace(field, '99');
+    expect(() => replayNodes(traces)).toThrow(/^delivery/);
+  }
+});
 
 it('a node that returns gets the values that it has missed, without an election', async () => {
   const { cluster, leader, follower } = await start(40);

@@ -132,13 +132,34 @@ export function parseLine(text: string): Line {
 /** The messages that a line sends, as strings to compare with `receivedBy`. */
 export function sentBy(line: Line): string[] {
   if (line.event === 'send') {
-    return line.to.map((to) => `${line.node}>${to} ${JSON.stringify(line.message)}`);
+    const texts = [JSON.stringify(line.message), ...partsOfCall(line.message)];
+    return line.to.flatMap((to) => texts.map((text) => `${line.node}>${to} ${text}`));
   }
   if (line.event !== 'sendSnapshot') return [];
   return [`${line.node}>${line.to} ${line.leaderTerm} ${JSON.stringify(line.snapshot)}`];
 }
 
-export function receivedBy(line: Line): string | null {
+/** A call without its entries, and the position that these follow. */
+function partsOfCall(message: LineOf<'send'>['message']): string[] {
+  if (message.type !== 'appendEntriesCall') return [];
+  const { entries, ...head } = message;
+  return [JSON.stringify(head), JSON.stringify([head.term, entries.after])];
+}
+
+/**
+ * Whether the sender has sent what the line receives. A network may make a heartbeat from a call
+ * and from the position of any call of that term to the same node.
+ */
+export function isDelivery(line: Line, wasSent: (message: string) => boolean): boolean {
+  const whole = receivedBy(line);
+  if (whole === null || wasSent(whole)) return true;
+  if (line.event !== 'receive') return false;
+  const { node, message } = line;
+  if (message.type !== 'appendEntriesCall' || message.entries.list.length > 0) return false;
+  return partsOfCall(message).every((part) => wasSent(`${message.from}>${node} ${part}`));
+}
+
+function receivedBy(line: Line): string | null {
   if (line.event === 'receive') {
     return `${line.message.from}>${line.node} ${JSON.stringify(line.message)}`;
   }

@@ -18,7 +18,7 @@ import {
   onVoteReplySent,
 } from './elections.js';
 import type { Line, LineOf } from './line.js';
-import { comparePlaces, parseLine, receivedBy, sameConfig, sentBy } from './line.js';
+import { comparePlaces, parseLine, sameConfig, sentBy } from './line.js';
 import {
   checkContents,
   onAppend,
@@ -65,9 +65,9 @@ export class Model {
     this.replayed(text, () => line);
   }
 
-  /** Whether a message of `receivedBy` was sent recently. */
-  wasSent(message: string): boolean {
-    return this.world.wasSent(message);
+  /** Whether what the line receives was sent recently. */
+  wasSent(line: Line): boolean {
+    return this.world.wasSent(line);
   }
 
   /** How many log indexes it remembers. It must not grow with the trace. */
@@ -141,7 +141,7 @@ function apply(world: World, node: ModelNode, line: Exclude<Line, LineOf<'start'
       world.onSent(sentBy(line));
       return;
     case 'receiveSnapshot':
-      hold(world.wasSent(receivedBy(line) ?? ''), 'delivery', `a snapshot for ${node.id}`);
+      hold(world.wasSent(line), 'delivery', `a snapshot for ${node.id}`);
       onSnapshotReceived(node, line);
       return;
     case 'append':
@@ -216,7 +216,7 @@ function onSend(world: World, node: ModelNode, line: LineOf<'send'>): void {
 
 function onReceive(world: World, node: ModelNode, line: LineOf<'receive'>): void {
   const { message } = line;
-  const wasSent = world.wasSent(receivedBy(line) ?? '');
+  const wasSent = world.wasSent(line);
   hold(wasSent, 'delivery', `${node.id} receives a message that ${message.from} did not send`);
   if (message.type === 'appendEntriesCall') onCallReceived(node, message);
   if (message.type === 'timeoutNow') {

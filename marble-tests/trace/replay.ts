@@ -1,6 +1,6 @@
 /** Merges the traces of all nodes and replays them. Memory does not grow with their length. */
 import type { Line } from './line.js';
-import { parseLine, receivedBy } from './line.js';
+import { parseLine } from './line.js';
 import type { Summary } from './model.js';
 import { Model } from './model.js';
 
@@ -62,8 +62,7 @@ class Remaining {
   get isReady(): boolean {
     if (this.next === null) return false;
     const [, line] = this.next;
-    const message = line && receivedBy(line);
-    return message === null || this.model.wasSent(message);
+    return line === null || this.model.wasSent(line);
   }
 
   take(): void {

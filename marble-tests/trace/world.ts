@@ -1,7 +1,8 @@
 /**
  * The history of the whole cluster. It keeps a limited window, so that traces may have any length.
  */
-import type { Config, Position } from './line.js';
+import type { Config, Line, Position } from './line.js';
+import { isDelivery } from './line.js';
 import type { Entry } from './model-log.js';
 import type { ModelNode } from './model-node.js';
 import { hold } from './rules.js';
@@ -32,8 +33,8 @@ export class World {
     for (const message of messages) this.sent.add(message);
   }
 
-  wasSent(message: string): boolean {
-    return this.sent.has(message);
+  wasSent(line: Line): boolean {
+    return isDelivery(line, (message) => this.sent.has(message));
   }
 
   onElected(term: number, id: string): void {
@@ -158,7 +159,7 @@ export function isVoter(config: Config, id: string): boolean {
 }
 
 /** A message is remembered until at least this many others were sent. */
-const windowMessages = 1 << 19;
+const windowMessages = 1 << 20;
 
 /** Messages that were sent, as hashes. */
 export class SentMessages {

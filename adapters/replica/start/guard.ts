@@ -125,7 +125,8 @@ export class Guard<S> implements LineageCheck {
     } else if (action.type === 'roleChanged' && action.role === 'leader') {
       this.ledTerm = action.currentTerm;
     } else if (action.type === 'apply') {
-      const { role, term, leaderId } = this.node.tracker.current;
+      const { role, term } = this.node.tracker.current;
+      const leaderId = this.node.tracker.leader$.value;
       const last = lastPosition(action.entries);
       const isOfLeader = role === 'follower' && leaderId !== null && last.term === term;
       if (isOfLeader) this.start.exchange.disks.onApplied(leaderId, last);
