@@ -2,8 +2,6 @@
 import {
   BehaviorSubject,
   catchError,
-  filter,
-  firstValueFrom,
   identity,
   lastValueFrom,
   map,
@@ -22,7 +20,6 @@ import type { CustomReplicaOptions } from '../../adapters/reducer/custom-replica
 import { ConfigError, customReplica, NotLeader } from '../../adapters/reducer/custom-replica.js';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
 import { busNetwork } from '../../examples/bus-network.js';
-import { type NodeId, ofType } from '../../lib/index.js';
 
 type Options = CustomReplicaOptions<number, number, number>;
 type Bytes = Uint8Array;
@@ -186,26 +183,4 @@ describe('a new version', () => {
     const network = ownNetwork();
     return expectDoubling(ids.map((id) => start(id, { ...doubling, network: network(id) })));
   });
-});
-
-it("a node's report keeps the leader of its last roleChanged, which dashboards also get", async () => {
-  const cut$ = new BehaviorSubject(false);
-  const network = memoryNetwork<Bytes, Bytes>({
-    link: (_, to) => (to === 'b' ? partition(cut$) : identity),
-  });
-  const nodes = ids.map((id) => start(id, { network: network.node(id) }));
-  for (const node of nodes) onTestFinished(() => node.stop());
-  const b = nodes[1] as (typeof nodes)[0];
-  await b.dispatch(1);
-  let reported: NodeId | null = null;
-  b.action$.pipe(ofType('roleChanged')).subscribe(({ leaderId }) => (reported = leaderId));
-  cut$.next(true);
-  const [leader, answer] = await firstValueFrom(
-    b.leader$.pipe(
-      filter((id) => id === null),
-      map(() => [reported, b.requests.answer({ type: 'status' }, false)] as const),
-    ),
-  );
-  expect(leader).toBe('a');
-  expect(await answer).toMatchObject({ status: { leader } });
 });

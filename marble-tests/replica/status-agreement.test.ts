@@ -1,10 +1,11 @@
 /** `status$` of a replica, and `selectStatus()` on its actions. */
 import { first } from 'rxjs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import type { Replica } from '../../adapters/reducer/options.js';
+import type { CustomReplica, Replica } from '../../adapters/reducer/options.js';
 import type { ReplicaStatus } from '../../adapters/replica/status.js';
 import { MemoryDisk } from '../../adapters/storage/memory-store.js';
 import { ReplicaCluster } from '../../adapters/testing/index.js';
+import { ofType } from '../../lib/selectors.js';
 import type { RaftStatus } from '../../lib/status.js';
 import { selectStatus } from '../../lib/status.js';
 import { settle } from '../stepped-time.js';
@@ -124,5 +125,22 @@ it('both show a follower that is not ready before an error ends the node', async
   await vi.advanceTimersByTimeAsync(3000);
   await expect(cluster.node('c').stop()).rejects.toThrow('another reducer');
   expect(both.selected).toMatchObject({ role: 'follower', leaderId: null, isReady: false });
+  await settle(cluster.stop());
+});
+
+it("a node's report has the leader of its last roleChanged, which dashboards also get", async () => {
+  const cluster = new ReplicaCluster(sum);
+  await settle(cluster.node('a').dispatch(1));
+  const learner = cluster.start('d') as CustomReplica<number, number, number>;
+  const both = watch(learner);
+  let leader: string | null = null;
+  learner.action$.pipe(ofType('roleChanged')).subscribe(({ leaderId }) => (leader = leaderId));
+  learner.leader$.pipe(first(Boolean)).subscribe(() => cluster.cut$.next(['d']));
+  const added = cluster.node('a').changeVoters(['a', 'b', 'c', 'd']);
+  added.catch(() => undefined);
+  await vi.advanceTimersByTimeAsync(3000);
+  expect([both.own?.leaderId, leader]).toEqual([null, 'a']);
+  const answer = await settle(learner.requests.answer({ type: 'status' }, false));
+  expect(answer).toMatchObject({ status: { leader } });
   await settle(cluster.stop());
 });
