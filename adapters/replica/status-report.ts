@@ -31,7 +31,7 @@ export function nodeStatusOf(node: NodeParts, running: RunningNode | null): Node
   const { history$ } = tracker;
   const own = options.identity?.() ?? { cluster: '', address: '', pid: 0 };
   const { id, role, term, config } = tracker.current;
-  const leader = tracker.leader$.value;
+  const leader = tracker.lastLeader;
   const { commitIndex: commit, appliedIndex: applied } = tracker.current;
   const voters = uniqueNodes({ ...config, nonVoters: [] });
   const ids = voters.length > 0 ? uniqueNodes(config) : addresses.known;

@@ -96,6 +96,8 @@ export class StatusTracker {
   current: ReplicaStatus;
   /** Emits before `status$`. It follows `roleChanged`, and so can keep a silent leader. */
   readonly leader$ = new BehaviorSubject<NodeId | null>(null);
+  /** That of the last `roleChanged`, also while the node stops. */
+  lastLeader: NodeId | null = null;
   readonly applied$ = new Subject<LogIndex>();
   readonly config$ = new BehaviorSubject<CurrentConfig>({
     config: noCluster,
@@ -180,6 +182,7 @@ export class StatusTracker {
       case 'roleChanged': {
         const { role, currentTerm: term, leaderId } = action;
         refineStatus(action, (status) => this.refine(status));
+        this.lastLeader = leaderId;
         if (leaderId !== this.leader$.value) this.leader$.next(leaderId);
         return this.set({ role, term, leaderId: this.liveLeader });
       }

@@ -35,14 +35,14 @@ export class Notices {
     return [this.mostUrgent(tracker), ...more].filter(Boolean).join('; ') || undefined;
   }
 
-  private mostUrgent({ current, isOutside$, leader$ }: StatusTracker): string | null {
+  private mostUrgent({ current, isOutside$, lastLeader }: StatusTracker): string | null {
     const { snapshotFault, role, priority, appliedIndex } = current;
     if (this.hasLogConflict) return conflictNotice;
     if (isOutside$.value) return notMemberNotice;
     if (appliedIndex >= (this.catchUpIndex ?? Infinity)) return noVoteNotice;
     if (this.startup !== null) return this.startup;
     if (role === 'leader' && priority === 0) return priorityNotice;
-    if (leader$.value === null && priority === 'never') return neverNotice;
+    if (lastLeader === null && priority === 'never') return neverNotice;
     return snapshotFault === null ? null : `can't take snapshots: ${snapshotFault}`;
   }
 

@@ -1,7 +1,7 @@
 /** `status$` of a replica, and `selectStatus()` on its actions. */
 import { first } from 'rxjs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import type { CustomReplica, Replica } from '../../adapters/reducer/options.js';
+import type { Replica } from '../../adapters/reducer/options.js';
 import type { ReplicaStatus } from '../../adapters/replica/status.js';
 import { MemoryDisk } from '../../adapters/storage/memory-store.js';
 import { ReplicaCluster } from '../../adapters/testing/index.js';
@@ -131,7 +131,7 @@ it('both show a follower that is not ready before an error ends the node', async
 it("a node's report has the leader of its last roleChanged, which dashboards also get", async () => {
   const cluster = new ReplicaCluster(sum);
   await settle(cluster.node('a').dispatch(1));
-  const learner = cluster.start('d') as CustomReplica<number, number, number>;
+  const learner = cluster.start('d');
   const both = watch(learner);
   let leader: string | null = null;
   learner.action$.pipe(ofType('roleChanged')).subscribe(({ leaderId }) => (leader = leaderId));
@@ -142,5 +142,8 @@ it("a node's report has the leader of its last roleChanged, which dashboards als
   expect([both.own?.leaderId, leader]).toEqual([null, 'a']);
   const answer = await settle(learner.requests.answer({ type: 'status' }, false));
   expect(answer).toMatchObject({ status: { leader } });
+  void learner.stop();
+  const whileStopping = await settle(learner.requests.answer({ type: 'status' }, false));
+  expect(whileStopping).toMatchObject({ status: { leader } });
   await settle(cluster.stop());
 });

@@ -126,7 +126,7 @@ export class Guard<S> implements LineageCheck {
       this.ledTerm = action.currentTerm;
     } else if (action.type === 'apply') {
       const { role, term } = this.node.tracker.current;
-      const leaderId = this.node.tracker.leader$.value;
+      const leaderId = this.node.tracker.lastLeader;
       const last = lastPosition(action.entries);
       const isOfLeader = role === 'follower' && leaderId !== null && last.term === term;
       if (isOfLeader) this.start.exchange.disks.onApplied(leaderId, last);
