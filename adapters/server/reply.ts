@@ -132,7 +132,10 @@ export function sendReply(request: IncomingMessage, response: ServerResponse, re
   const { body = '' } = reply;
   // A client that waits for "100 Continue" does not send the rest.
   const isWaiting = request.headers.expect !== undefined && request.readableFlowing === null;
-  if (isWaiting || isSpare(request.socket)) response.setHeader('connection', 'close');
+  // Node drops a request that arrives together with the end of a declined offer, such as h2c.
+  const isEarlyToOffer = request.headers.upgrade !== undefined && !request.complete;
+  if (isWaiting || isEarlyToOffer || isSpare(request.socket))
+    response.setHeader('connection', 'close');
   sendHead(response, reply);
   if (isWaiting || request.complete) return void response.end(body);
   // Closing the connection while the client sends would reset it, and could lose the reply.

@@ -29,7 +29,8 @@ function wasSent(line: Line, before: readonly Line[]): boolean {
 
 /** A call without entries is valid after any position of the leader's log. */
 function movesHeartbeat(line: Line, path: readonly string[]): boolean {
-  if (line.event !== 'send' || line.message.type !== 'appendEntriesCall') return false;
+  if (line.event !== 'send' && line.event !== 'receive') return false;
+  if (line.message.type !== 'appendEntriesCall') return false;
   return line.message.entries.list.length === 0 && path.join(' ') === 'message entries after index';
 }
 

@@ -1,13 +1,13 @@
 /**
- * Sends so many commands that replicas must remove old request ids, and repeats some of them. A
- * repeated command must get its first answer if its id is kept, and be applied again otherwise.
+ * Sends so many commands that replicas may remove request ids after ten minutes, and repeats some.
+ * A repeated command must get its first answer if its id is kept, and be applied again otherwise.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../../../adapters/testing/simulation/faults.js';
 import type { Sample } from './requests.js';
 import { request } from './requests.js';
 import type { SharedContext } from './client.js';
-import { mustBeRemoved, mayBeRemoved, limits } from './request-id-limits.mjs';
+import { mayBeRemoved, limits } from './request-id-limits.mjs';
 
 const fillMs = 20_000;
 const maxSamples = 1000;
@@ -91,7 +91,6 @@ export class Filler {
     const { states, reportViolation: fault } = this.shared;
     const { command } = sample;
     const { id, size } = command;
-    const { newest } = states.lowerBounds;
     const answer = await request(this.address, 'dispatch', { command, requestId: id });
     if (answer.outcome === 'failed') fault(`${id} failed: ${answer.text}`);
     if (answer.outcome !== 'done') return;
@@ -99,9 +98,6 @@ export class Filler {
     const { version, digest, bytes } = answer;
     if (version === sample.version) {
       this.counts.kept += 1;
-      if (mustBeRemoved(sample, newest)) {
-        fault(`the id ${id} of version ${version} is still kept at ${JSON.stringify(newest)}`);
-      }
       return;
     }
     this.counts.removed += 1;

@@ -11,6 +11,7 @@ import type { ChaosCluster } from '../chaos-cluster.js';
 import type { StateHistory } from './state-history.js';
 import { mostVersions } from './member-faults.js';
 import { versionsWith } from './parts.mjs';
+import { onceChecker } from './reducer.mjs';
 
 /** Longer than any campaign: after this time, an observer would accept an older state. */
 const rollbackTimeoutMs = 3_600_000;
@@ -70,7 +71,7 @@ class Observer {
         // A new observer may connect to a node that is behind.
         this.version = 0;
         this.heldLock = null;
-        const versions = versionsWith(reportViolation, mostVersions);
+        const versions = versionsWith(mostVersions, onceChecker(reportViolation));
         const options = { cluster: 'replica', rollbackTimeoutMs, webSocket: WebSocket };
         return observe(list, { ...versions, ...options }).state$;
       });

@@ -6,7 +6,7 @@ import type { SettingChange, SettingResult, Settings } from '../../../adapters/r
 import type { Slice, SliceCommand, SlicesState } from '../../../adapters/recipes/slices.js';
 import type { VersionedReducer } from '../../../adapters/reducer/replica.js';
 import type { ReplicaCommand } from './requests.js';
-import type { Result, State } from './reducer.mjs';
+import type { OnRun, Result, State } from './reducer.mjs';
 
 /** A command whose effect is a line in a file. */
 export interface Task {
@@ -23,9 +23,9 @@ export type Parts = {
   readonly settings: Slice<Settings, SettingChange, SettingResult>;
 };
 
-export function partsWith(alarm: (text: string) => void): Parts;
+export function partsWith(): Parts;
 
 export function versionsWith(
-  alarm: (text: string) => void,
   newest: number,
+  onRun?: OnRun,
 ): VersionedReducer<SlicesState<Parts>, SliceCommand, unknown>;

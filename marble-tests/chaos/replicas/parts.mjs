@@ -7,10 +7,10 @@ const counter = {
   reducer: (count) => ({ state: count + 1, result: count + 1 }),
 };
 
-/** `alarm` receives violations. `places`: see `reducerWith`. */
-export function partsWith(alarm, version = 1, places = new Map()) {
+/** `onRun`: see `reducerWith`. */
+export function partsWith(version = 1, onRun) {
   return {
-    keys: { initialState, reducer: reducerWith(alarm, version, places) },
+    keys: { initialState, reducer: reducerWith(version, onRun) },
     tasks: withEffects(counter, () => true),
     locks,
     jobs,
@@ -20,10 +20,9 @@ export function partsWith(alarm, version = 1, places = new Map()) {
 }
 
 /** The options of a replica with this version of the reducer, and all before it. */
-export function versionsWith(alarm, newest) {
-  const places = new Map();
+export function versionsWith(newest, onRun) {
   const of = (version) => ({
-    ...slices(partsWith(alarm, version, places)),
+    ...slices(partsWith(version, onRun)),
     ...(version > 1 && { previous: of(version - 1) }),
   });
   return { ...of(newest), version: newest };

@@ -27,6 +27,7 @@ import { traceFile } from 'rxraft/trace/file';
 import { AddressBook } from './address-book.mjs';
 import { fill } from './fill.mjs';
 import { partsWith, versionsWith } from './parts.mjs';
+import { onceChecker } from './reducer.mjs';
 import { useRecipes } from './recipes.mjs';
 
 const text = { type: 'string' };
@@ -61,7 +62,7 @@ function alarm(text) {
   say(`finds an error: ${text}`);
 }
 
-const parts = partsWith(alarm);
+const parts = partsWith();
 
 const contacts = values.join?.split(',') ?? [];
 const peers = Object.fromEntries(values.peers?.split(',').map((each) => each.split('=')) ?? []);
@@ -83,7 +84,7 @@ function inquire() {
 const node = replica({
   id,
   folder: data,
-  ...versionsWith(alarm, Number(process.env.REDUCER ?? 1)),
+  ...versionsWith(Number(process.env.REDUCER ?? 1)),
   nodes: { ...Object.fromEntries(others), ...initialNodes },
   ...(contacts.length > 0 && { initialVoters: [] }),
   addressOf: (peer) => keys.state.nodes[peer] ?? book.addressOf(peer),
@@ -97,6 +98,15 @@ const node = replica({
     if (type !== 'network') return;
     if (event.type === 'refused' || event.reason === 'unknownPeer') inquire();
   },
+});
+
+const checkOnce = onceChecker(alarm);
+node.applied$.subscribe({
+  next: ({ command, at, result }) => {
+    if (command?.slice === 'keys') checkOnce(command.command, at, result?.isLate);
+  },
+  // `state$` reports it.
+  error: () => undefined,
 });
 
 const keys = slice(node, parts, 'keys');

@@ -1,4 +1,5 @@
 import type { Reducer } from '../../../adapters/reducer/replica.js';
+import type { CommandPosition } from '../../../adapters/state-machine/options.js';
 import type { Done, VersionedPosition, ReplicaCommand } from './requests.js';
 
 export interface State extends VersionedPosition {
@@ -11,8 +12,11 @@ export type Result = Omit<Done, 'outcome' | 'run' | 'samples'>;
 
 export const initialState: State;
 
+export type OnRun = (command: ReplicaCommand, at: CommandPosition, isLate: boolean) => void;
+
+export function onceChecker(alarm: (text: string) => void): OnRun;
+
 export function reducerWith(
-  alarm: (text: string) => void,
   reducerVersion: number,
-  places: Map<string, string>,
+  onRun?: OnRun,
 ): Reducer<State, ReplicaCommand, Result>;

@@ -15,20 +15,25 @@ export const initialState = { version: 0, digest: '', bytes: 0, keys: {}, nodes:
 /** So many positions are kept, more than a repeated request can be behind. */
 const remembered = 300_000;
 
-/**
- * `alarm` receives violations. `places`: the position of each command, by request id. It is the
- * same when the log is read again.
- */
-export function reducerWith(alarm, reducerVersion, places) {
-  return (state, command, at) => {
-    const { id, type, key, expected, since, size = 0 } = command;
-    const isLate = since !== undefined && mayBeRemoved(since, state);
-    const isOnce = since !== undefined && !isLate;
+/** Returns a function that gets each applied command, and reports one that has a second position. */
+export function onceChecker(alarm) {
+  const places = new Map();
+  return ({ id, since }, at, isLate) => {
+    if (since === undefined || isLate) return;
     const place = `${at.index}.${at.offset}`;
     const before = places.get(id) ?? place;
-    if (isOnce) places.set(id, place);
-    if (isOnce && before !== place) alarm(`${id} was applied at ${before}, and again at ${place}`);
+    places.set(id, place);
+    if (before !== place) alarm(`${id} was applied at ${before}, and again at ${place}`);
     if (places.size > remembered) places.delete(places.keys().next().value);
+  };
+}
+
+/** Only an observer can check in `onRun`: a leader also tries a command before it has its place. */
+export function reducerWith(reducerVersion, onRun) {
+  return (state, command, at) => {
+    const { type, key, expected, since, size = 0 } = command;
+    const isLate = since !== undefined && mayBeRemoved(since, state);
+    onRun?.(command, at, isLate);
     if (type === 'refuse') throw new RangeError('refused, as it was asked for');
     const found = state.keys[key] ?? null;
     const isMet = !isLate && (type !== 'cas' || found === expected);

@@ -13,7 +13,7 @@ export function mayBeRemoved(before, now) {
   return isPast(lowerLimits, before, now);
 }
 
-/** Whether the id of a command that was applied at `before` must have been removed. */
-export function mustBeRemoved(before, now) {
+/** Whether the id of a command that was applied at `before` is kept only for its age. */
+export function isPastLimits(before, now) {
   return isPast(limits, before, now);
 }

@@ -4,7 +4,7 @@
  */
 import { linesOfFile } from '../../trace/trace-lines.js';
 import type { Position, VersionedPosition, StateVersion } from './requests.js';
-import { mustBeRemoved } from './request-id-limits.mjs';
+import { isPastLimits } from './request-id-limits.mjs';
 
 /** What was known before a request. Its answer must not be older. */
 export interface LowerBounds {
@@ -95,7 +95,7 @@ export class StateHistory {
       if (entry === 'restored') isRestored = true;
       if (!Array.isArray(entry)) continue;
       const [version, digest, bytes] = entry as [number, string, number];
-      if (isRestored && mustBeRemoved({ version: 0, bytes: 0 }, { version, bytes })) {
+      if (isRestored && isPastLimits({ version: 0, bytes: 0 }, { version, bytes })) {
         this.fullSnapshots[from] += 1;
       }
       isRestored = false;
