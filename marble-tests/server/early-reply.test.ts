@@ -11,7 +11,7 @@ it.each([
 ])('a reply before the end of the body %s a connection with %o', async (_, headers, connection) => {
   const server = createServer((...both) => sendReply(...both, { status: 413, body: 'too large' }));
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void server.close().closeAllConnections());
+  onTestFinished(() => server.close().closeAllConnections());
   const { port } = server.address() as AddressInfo;
   const call = request({ host: '127.0.0.1', port, method: 'PUT', headers });
   call.write('the first part');
