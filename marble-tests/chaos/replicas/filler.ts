@@ -13,6 +13,9 @@ const fillMs = 20_000;
 const maxSamples = 1000;
 const samplesOfFill = 50;
 
+/** With 80 MiB of results, the nodes would refuse new request ids for ten minutes. */
+const maxHeavyBytes = 48 << 20;
+
 /** The number of commands that are repeated at once. */
 const repeats = 5;
 
@@ -22,6 +25,7 @@ const nearLimit = { commands: 1000, bytes: 2 << 20 };
 export class Filler {
   private isStopped = false;
   private fills = 0;
+  private heavyBytes = 0;
   private samples: readonly Sample[] = [];
   private readonly counts = { filled: 0, kept: 0, removed: 0 };
 
@@ -55,8 +59,11 @@ export class Filler {
       const { version, bytes } = lowerBounds.newest;
       const isFull = version > limits.commands || bytes > limits.bytes;
       const count = isFull ? this.random.between(200, 3000) : limits.commands / 2;
-      const isHeavy = this.isLarge && this.random.chance(0.5);
-      const size = isHeavy ? this.random.between(3000, 9000) : this.random.below(50);
+      const heavy = this.random.between(3000, 9000);
+      const fits = this.heavyBytes + count * heavy <= maxHeavyBytes;
+      const isHeavy = this.isLarge && fits && this.random.chance(0.5);
+      const size = isHeavy ? heavy : this.random.below(50);
+      if (isHeavy) this.heavyBytes += count * size;
       this.fills += 1;
       const body = { name: `f${this.fills}`, count, size, every: Math.ceil(count / samplesOfFill) };
       const answer = await request(this.address, 'fill', body, fillMs);
