@@ -23,7 +23,7 @@ import { interruptible } from '../server/interrupt.js';
 import { isStandardOutput, isStream } from '../server/output-file.js';
 import { atHelp, fromHelp, parseMoment, parseSource } from './past/flags.js';
 import type { NewClusterFlags } from './restore/new-cluster.js';
-import { describe, nameOf, stepsOfApp, stepsOfStore } from './restore/new-cluster.js';
+import { describe, heldText, nameOf, stepsOfApp, stepsOfStore } from './restore/new-cluster.js';
 import type { RestoreFlags } from './restore/restore.js';
 
 const backupHelp = `
@@ -40,11 +40,9 @@ A backup is not encrypted, and has all secrets. Keep it private.
 
 const restoreHelp = `
 It prints how to start the node and add others. If it is interrupted, run it
-again. Only an app can be held: without a hold, the timers and tasks that are
-due in the restored data run as soon as you start the app.
-
-Data that was on hold stays on hold. A restore runs no trigger. Keep onDisk
-if the old nodes had it, unless the data fits into memory.
+again. An app begins on hold: no timer, task or cron runs until rxraft resume.
+A restore runs no trigger. Keep onDisk if the old nodes had it, unless the
+data fits into memory.
 
 Revisions and lock tokens must not repeat those of the lost cluster, so the new
 log begins at least a billion entries after the source. That is too few if the
@@ -81,8 +79,7 @@ Stop the remaining nodes, and run this on each. It shows the last log entry of
 the folder, and asks before it changes anything. Confirm only on the node with
 the highest term, and among equal terms, the highest index.
 
-For an app, answer no, and give that folder to rxraft restore --hold instead,
-so that no task runs again before you have checked it.
+An app begins on hold: no timer, task or cron runs until rxraft resume.
 
 ${kindsOfRecover}`;
 
@@ -124,8 +121,8 @@ export function addBackupCommands(program: Command): void {
     .argument('<source>', fromHelp, parseSource)
     .requiredOption('--id <id>', 'id of the new node')
     .option('--at <moment>', atHelp, parseMoment)
-    .option('--hold', 'run no timer, task or cron until rxraft resume (default with --at)')
-    .option('--no-hold', 'run timers, tasks and crons from the start')
+    .option('--hold', 'the default for an app; refused for other data')
+    .option('--no-hold', 'run pending work at once, even if it was done since')
     .addHelpText('after', restoreHelp)
     .action(async (path: string, flags: RestoreFlags) => {
       const { restore } = await import('./restore/restore.js');
@@ -177,11 +174,12 @@ async function recover(
       throw new InputError('nothing was changed');
     }
     const { id } = node;
-    const nextSteps = (await hasRunApp(node)) ? stepsOfApp : stepsOfStore;
+    const isApp = await hasRunApp(node);
     const onDisk = existsSync(join(folder, recordsFileName));
     const copy = await planRecovery(folder, { cluster, afterIndex: flags.afterIndex });
     const kept = `The old files are in ${copy}: delete them when the new cluster works.`;
-    process.stdout.write(`${kept}\n${nextSteps(folder, cluster, id, onDisk)}`);
+    const steps = (isApp ? stepsOfApp : stepsOfStore)(folder, cluster, id, onDisk);
+    process.stdout.write(`${kept}\n${steps}${isApp ? heldText : ''}`);
   });
 }
 

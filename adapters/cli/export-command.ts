@@ -5,7 +5,7 @@ import { exportRecords } from './app/export.js';
 import { rawHelp } from './app/find-app.js';
 import { keyCommand } from './client-commands.js';
 import { writeExport } from './export-output.js';
-import { UsageError } from './input.js';
+import { parsePrefix, UsageError } from './input.js';
 import { toJson } from './json.js';
 import { addPastOptions, parseMoment } from './past/flags.js';
 import { isFileName, requireOutside } from './past/output-path.js';
@@ -16,7 +16,7 @@ import type { SelectionFlags } from './selection.js';
 import { noTables, parseTables } from './selection.js';
 import { exportSqlite } from './sqlite/export.js';
 import type { KeyReader } from './store.js';
-import { jsonKey, keyCount, pagesOf } from './store.js';
+import { jsonKey, keyCount } from './store.js';
 
 const help = `
 For an app, the export shows one moment, and has no timers.
@@ -27,8 +27,7 @@ The export names the secret tables that it has. To leave them out,
 choose the others:
   $ rxraft export --sqlite finance.db --tables orders,customers
 
-For a key-value store, the export has keys, values and expiry. It reads
-in batches, so under writes it does not show one moment. A backup does.
+For a key-value store, it has the keys, values and expiry of one moment.
 
 To bring back deleted records, run rxraft hold, find the revision of the
 first wrong deletion with rxraft history, and give that revision minus 1.
@@ -54,7 +53,7 @@ const tooMany = 'too many arguments: give one file';
 export function addExportCommand(program: Command): void {
   addPastOptions(keyCommand(program, 'export', 'Write records or keys as JSON Lines.'))
     .argument('[file]', 'the file to write; - is standard output', '-')
-    .option('--prefix <text>', 'only the keys that begin with this')
+    .option('--prefix <text>', 'only the keys that begin with this', parsePrefix)
     .addOption(
       new Option('--tables <table,…>', 'of an app: only these tables, in this order')
         .argParser(parseTables)
@@ -107,10 +106,10 @@ async function exportKeys(
   }
   await requireOutside(file, flags.from);
   const prefix = jsonKey(flags.prefix ?? '', flags);
-  const total = keyCount(await store.count({ prefix }));
+  const total = keyCount(await store.count({ prefix, all: true }));
   let done = 0;
   async function* pieces(): AsyncGenerator<string> {
-    for await (const entries of pagesOf(store, { prefix })) {
+    for await (const entries of store.scan(prefix)) {
       for (const { key } of entries) secrets.addKey(key);
       yield entries.map((entry) => `${toJson({ ...entry, revision: undefined })}\n`).join('');
       done += entries.length;

@@ -1,6 +1,7 @@
 /** Reads keys and values from the command line, byte for byte. */
 import { open } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
+import { InvalidArgumentError } from 'commander';
 import { errorMessage } from '../errors.js';
 import { maxValueBytes } from '../store/index.js';
 
@@ -12,6 +13,12 @@ export class UsageError extends Error {
 /** The input can't be read or is too long: exit code 1. */
 export class InputError extends Error {
   override readonly name = 'InputError';
+}
+
+/** An unset variable of the shell must not select all keys. */
+export function parsePrefix(text: string): string {
+  if (text !== '') return text;
+  throw new InvalidArgumentError('It is empty. For all keys, leave the prefix out.');
 }
 
 /** The UTF-8 of a text, or the bytes of hexadecimal digits. Throws a UsageError. */

@@ -6,6 +6,7 @@ import { rawHelp } from './app/find-app.js';
 import type { ListFlags } from './app/records.js';
 import { listRecords } from './app/records.js';
 import { keyCommand } from './client-commands.js';
+import { parsePrefix } from './input.js';
 import type { JsonBytes } from './json.js';
 import { toJson, toText } from './json.js';
 import { positiveInteger } from './node-options.js';
@@ -18,7 +19,7 @@ import { jsonKey, pagesOf } from './store.js';
 
 export function addListCommand(program: Command): void {
   addPastOptions(keyCommand(program, 'list', 'Print keys in order, one per line.'))
-    .argument('[prefix]', 'only the keys that begin with this (default: all keys)')
+    .argument('[prefix]', 'only the keys that begin with this (default: all keys)', parsePrefix)
     .option('--values', 'also print each value, after a tab')
     .option('--json', 'print lines of JSON, with value, revision and expiry')
     .option('--limit <keys>', 'print at most this many', positiveInteger)
@@ -38,7 +39,7 @@ export function addListCommand(program: Command): void {
 
 async function list(store: KeyReader, prefix: JsonBytes, flags: ListFlags): Promise<void> {
   const { limit, reverse, stale } = flags;
-  const range = { prefix, consistency: stale ? 'stale' : 'linearizable' } as const;
+  const range = { prefix, all: true, consistency: stale ? 'stale' : 'linearizable' } as const;
   if (flags.count) {
     await writeOutput(`${await store.count(range)}\n`);
     return;

@@ -5,7 +5,7 @@ import type { GetOptions, KeyValueStore } from '../key-value/client-types.js';
 import type { Transport } from '../key-value/methods.js';
 import { storeMethods } from '../key-value/methods.js';
 import type { Answer, Request } from '../key-value/protocol.js';
-import type { Entry, ListOptions } from '../key-value/typed-transactions.js';
+import type { ListOptions } from '../key-value/typed-transactions.js';
 import { ClusterClient } from '../replica/cluster-client.js';
 import { distantConnectMs, nodeDialer, nodeTimeouts } from '../rpc/node-connection.js';
 import type { ClientFlags } from './client-commands.js';
@@ -13,10 +13,15 @@ import { tlsOf, withClusterOf } from './client-commands.js';
 import { keyOf } from './input.js';
 import type { JsonBytes } from './json.js';
 import { jsonBytes } from './json.js';
+import type { Entries } from './scan-keys.js';
+import { scanKeys } from './scan-keys.js';
 
 export type JsonStore = Omit<KeyValueStore<JsonBytes, JsonBytes>, 'watch$' | 'lease$'>;
 
-export type KeyReader = Pick<JsonStore, 'get' | 'list' | 'count'>;
+export interface KeyReader extends Pick<JsonStore, 'get' | 'list' | 'count'> {
+  /** The keys with this prefix at one revision, in pages. */
+  scan(prefix: JsonBytes): AsyncIterable<Entries>;
+}
 
 export interface KeyFlags extends ClientFlags {
   readonly hex?: true;
@@ -33,7 +38,7 @@ export function requestWithFlags(request: Request, flags: ClientFlags): Promise<
 /** The first request fails at once if the cluster is down. Later ones wait for it to return. */
 export async function withStore<T>(
   flags: ClientFlags,
-  use: (store: JsonStore) => Promise<T>,
+  use: (store: JsonStore & KeyReader) => Promise<T>,
 ): Promise<T> {
   const dialer = nodeDialer({ tls: tlsOf(flags) });
   const settings = { ...nodeTimeouts, distantConnectMs, dialer, timeoutMs: flags.timeout * 1000 };
@@ -48,17 +53,17 @@ export async function withStore<T>(
     closed$: NEVER,
     close: () => void cluster?.close(),
   };
-  const store = storeMethods(transport, { keys: jsonBytes, values: jsonBytes }, true);
-  return use(store).finally(transport.close);
+  const store = storeMethods(transport, { keys: jsonBytes, values: jsonBytes });
+  return use({ ...store, scan: (prefix) => scanKeys(flags, prefix) }).finally(transport.close);
 }
 
 const keysPerPage = 2000;
 
 /** Here, `limit` is for all pages together. */
 export async function* pagesOf(
-  store: KeyReader,
+  store: Pick<KeyReader, 'list'>,
   options: ListOptions<JsonBytes> & GetOptions,
-): AsyncGenerator<readonly Entry<JsonBytes, JsonBytes>[]> {
+): AsyncGenerator<Entries> {
   let { limit = Infinity, cursor } = options;
   while (limit > 0 && cursor !== null) {
     const page = await store.list({ ...options, cursor, limit: Math.min(limit, keysPerPage) });

@@ -20,10 +20,9 @@ export interface GetOptions {
   readonly consistency?: 'linearizable' | 'stale';
 }
 
-/** One key, or all keys whose bytes begin with `prefix`, from `start` to before `end`. */
+/** One key, or the keys whose bytes begin with `prefix`, from `start` to before `end`, or all. */
 export type Watched<Key> =
-  | { readonly key: Key }
-  | { readonly prefix: Key; readonly start?: Key | undefined; readonly end?: Key | undefined };
+  { readonly key: Key } | (KeyRange<Key> & ({ readonly prefix: Key } | { readonly all: true }));
 
 export interface WatchOptions {
   /**

@@ -29,6 +29,25 @@ export function requireFields(object: unknown, name: string, known: readonly str
   refuse(`${name} has no field ${JSON.stringify(other.slice(0, 40))}: use ${known.join(', ')}`);
 }
 
+/**
+ * Refuses a bound that selects more keys than any value of it would, as an unset variable does.
+ * An empty `end` selects no key.
+ */
+export function requireBounds<Key>(range: object, encode: (key: Key) => ArrayLike<unknown>): void {
+  const all: unknown = Reflect.get(range, 'all');
+  if (all === true) return;
+  if (all !== undefined) refuse('all must be true, or left out');
+  for (const name of ['prefix', 'start', 'end']) {
+    if (!(name in range)) continue;
+    const bound = Reflect.get(range, name) as Key | undefined;
+    if (bound !== undefined && (name === 'end' || encode(bound).length > 0)) continue;
+    const fault = bound === undefined ? 'undefined' : 'empty';
+    refuse(
+      `the ${name} is ${fault}: give one, or add all: true (in a URL, &all) to allow all keys`,
+    );
+  }
+}
+
 export type Warn = (text: string) => void;
 
 /** The names of options can come from data, so the remembered warnings need a bound. */

@@ -57,7 +57,6 @@ type Prepared<Method extends (...given: never[]) => unknown> = (
 export function storeMethods<Key, Value>(
   transport: Transport,
   { keys, values, onWarning }: Partial<KeyValueCodecs<Key, Value> & { readonly onWarning: Warn }>,
-  isText = false,
 ): KeyValueStore<Key, Value> {
   type Store = KeyValueStore<Key, Value>;
   const codecs = {
@@ -66,7 +65,7 @@ export function storeMethods<Key, Value>(
   } as KeyValueCodecs<Key, Value>;
   const { scheduler, closed$, close } = transport;
   const warn = warnOnce(onWarning);
-  const typed = new TypedTransactions(codecs, isText, warn);
+  const typed = new TypedTransactions(codecs);
   const key = (of: Key): Uint8Array => bytesOf(codecs.keys, of, 'key');
   const value = (of: Value): Uint8Array => bytesOf(codecs.values, of, 'value');
 

@@ -36,6 +36,8 @@ export interface WatchRequest {
   readonly offset?: number | undefined;
   /** The history of `from`, or empty. It is not sent: the receiver of the answers compares it. */
   readonly history?: string | undefined;
+  /** Sends only the current keys, with their revisions and expiry. Default false. */
+  readonly isScan?: boolean;
 }
 
 export type Request =
@@ -187,17 +189,19 @@ function decodeReply(reply: Uint8Array): StoreAnswer {
   return answerOf(unpackList(reply)) ?? decodeWatchAnswer(reply);
 }
 
-function encodeWatch({ key, isPrefix, from, offset }: WatchRequest): Uint8Array {
-  return new Uint8Array(packTemporary([key, isPrefix, from, ...(offset ? [offset] : [])]));
+function encodeWatch({ key, isPrefix, from, offset, isScan }: WatchRequest): Uint8Array {
+  const rest = isScan ? [0, true] : offset ? [offset] : [];
+  return new Uint8Array(packTemporary([key, isPrefix, from, ...rest]));
 }
 
 /** Throws a DecodeError. */
 export function decodeWatch(query: Uint8Array): WatchRequest {
-  const [key, isPrefix, from = null, offset] = unpackList(query);
+  const [key, isPrefix, from = null, offset, isScan] = unpackList(query);
   const isValid = key instanceof Uint8Array && typeof isPrefix === 'boolean';
   if (!isValid || (from !== null && !isIndex(from)) || validateKey(key) !== null) {
     throw new DecodeError('the request to watch keys is invalid');
   }
+  if (isScan === true) return { type: 'watch', key, isPrefix, from, isScan };
   return { type: 'watch', key, isPrefix, from, ...(isIndex(offset) && { offset }) };
 }
 

@@ -2,16 +2,29 @@
 import type { MachineStatus, Queries } from '../replica/machine.js';
 import { textOrBase64 } from '../codec/text.js';
 import type { Store } from '../store/index.js';
-import { decodeCommand, decodeTransaction, isTransaction, toBytes } from '../store/index.js';
+import {
+  decodeCommand,
+  decodeTransaction,
+  encodeAnswer,
+  isTransaction,
+  toBytes,
+} from '../store/index.js';
 import { decodeWatch, encodeValue, encodeWatchAnswer } from './protocol.js';
-import { watchKeys } from './watch.js';
+import { scanKeys } from './scan.js';
+import { watchedRange, watchKeys } from './watch.js';
 
 export function keyQueries(store: Store): Queries {
   return {
     answer: ({ query, isStructured }, index) =>
       isStructured ? store.read(query, index) : encodeValue(store.get(query)),
     async *subscribe(query, node, signal) {
-      const answers = watchKeys(decodeWatch(query), () => store.loaded, node, signal);
+      const request = decodeWatch(query);
+      if (request.isScan) {
+        const pages = scanKeys(watchedRange(request), store, node, signal);
+        for await (const page of pages) yield encodeAnswer(page);
+        return;
+      }
+      const answers = watchKeys(request, () => store.loaded, node, signal);
       for await (const answer of answers) yield encodeWatchAnswer(answer);
     },
   };

@@ -19,8 +19,16 @@ import {
   validateLength,
   withPrefix,
 } from '../store/index.js';
-import type { Warn } from './input.js';
-import { bytesOf, isStale, positive, refuse, requireFields, TooLarge, ttlOf } from './input.js';
+import {
+  bytesOf,
+  isStale,
+  positive,
+  refuse,
+  requireBounds,
+  requireFields,
+  TooLarge,
+  ttlOf,
+} from './input.js';
 
 /** Convert keys and values to bytes, and back. */
 export interface KeyValueCodecs<Key, Value> {
@@ -33,12 +41,12 @@ export interface KeyRange<Key> {
   readonly prefix?: Key | undefined;
   readonly start?: Key | undefined;
   readonly end?: Key | undefined;
-}
-
-export interface RangeToDelete<Key> extends KeyRange<Key> {
-  /** Allows a range that has all keys, or an empty prefix. The bounds still apply. */
+  /** Allows an empty `prefix` or `start`, and in a read an undefined bound. The others apply. */
   readonly all?: true;
 }
+
+/** Needs a bound, or `all`. */
+export type RangeToDelete<Key> = KeyRange<Key>;
 
 export interface ListOptions<Key> extends KeyRange<Key> {
   /** Begins with the highest key. Default false. */
@@ -121,18 +129,13 @@ export type TransactionResult<Key, Value, Steps> =
   /** Nothing was changed. `failedCheck` counts from 0. */
   | { readonly outcome: 'conflict'; readonly failedCheck: number };
 
-const bounds = ['prefix', 'start', 'end'];
+const bounds = ['prefix', 'start', 'end', 'all'];
 const readFields = [...bounds, 'consistency'];
 const verbs = ['get', 'put', 'delete', 'list', 'count', 'deleteRange'];
 
 /** Throws a NotApplied for invalid input, which may be any JSON: a typo must not drop a check. */
 export class TypedTransactions<Key, Value> {
-  /** `isText`: the input may come from a shell, where an unset variable is an empty text. */
-  constructor(
-    private readonly codecs: KeyValueCodecs<Key, Value>,
-    private readonly isText = false,
-    private readonly warn: Warn = refuse,
-  ) {}
+  constructor(private readonly codecs: KeyValueCodecs<Key, Value>) {}
 
   /** It is stale if all its steps ask for that. */
   request(given: TransactionRequest<Key, Value>): {
@@ -178,29 +181,13 @@ export class TypedTransactions<Key, Value> {
     };
   }
 
-  /** An unset variable must not widen the range. */
   rangeToDelete(given: RangeToDelete<Key>): Range {
-    const range = this.range(given, [...bounds, 'all']);
+    requireFields(given, 'a range', bounds);
     const fields = Object.values(given);
     if (fields.length === 0 || fields.includes(undefined)) {
       refuse('give the prefix, start or end of the keys to delete, or all: true');
     }
-    const all: unknown = given.all;
-    if (all !== undefined && all !== true) refuse('all must be true, or left out');
-    if (all) return range;
-    if (range.start === allKeys.start && range.end === allKeys.end) {
-      if (!this.isText) return range;
-      refuse('this range has all keys: to delete them, give "all": true, or use DELETE /kv/?all');
-    }
-    // A prefix confines the range, whatever its start is.
-    const name = 'prefix' in given ? 'prefix' : 'start';
-    const first = given[name];
-    if (first !== undefined && this.key(first) === '') {
-      const text = `the ${name} of the keys to delete is empty: if you mean that, leave it out`;
-      if (this.isText) refuse(text);
-      this.warn(text);
-    }
-    return range;
+    return this.range(given);
   }
 
   /** Throws a DecodeError if a codec does. */
@@ -252,6 +239,7 @@ export class TypedTransactions<Key, Value> {
 
   private range(range: KeyRange<Key>, fields = bounds): Range {
     requireFields(range, 'a range', fields);
+    requireBounds(range, (key: Key) => this.key(key));
     const { prefix, start, end } = range;
     return intersect(prefix === undefined ? allKeys : withPrefix(this.key(prefix)), {
       start: start === undefined ? allKeys.start : this.key(start),

@@ -4,9 +4,10 @@ import type { KeyChange } from '../store/index.js';
 import { allKeys, contains, positionAfter, toKey } from '../store/index.js';
 import type { Watched, WatchOptions } from './client-types.js';
 import type { Warn } from './input.js';
-import { optionsOf, refuse } from './input.js';
+import { optionsOf, refuse, requireBounds } from './input.js';
 import type { NamedAnswer, WatchAnswer, WatchRequest } from './protocol.js';
 import { validateRequest } from './protocol.js';
+import type { KeyRange } from './typed-transactions.js';
 
 const ofPosition = ['after', 'from', 'history'];
 
@@ -34,17 +35,19 @@ export function watchRequest<Key>(
   if (history !== undefined && (typeof history !== 'string' || !/^[\w-]{0,64}$/.test(history))) {
     refuse('history must be that of a list, an event or the status, or empty');
   }
-  const { key, prefix } = Object(watched) as { readonly key?: Key; readonly prefix?: Key };
-  const isPrefix = prefix !== undefined;
-  if (isPrefix === (key !== undefined)) refuse('watch either { key } or { prefix }');
+  const { key, prefix, all } = Object(watched) as KeyRange<Key> & { readonly key?: Key };
+  const isPrefix = prefix !== undefined || all === true;
+  if (isPrefix === (key !== undefined)) refuse('watch either { key }, { prefix } or { all: true }');
+  if (isPrefix) requireBounds(watched, encode);
+  const first = isPrefix ? prefix : key;
   // An entry or a change names its key, and has no options.
   if (!('value' in watched)) {
-    const known = isPrefix ? ['prefix', 'start', 'end'] : ['key'];
+    const known = isPrefix ? ['prefix', 'start', 'end', 'all'] : ['key'];
     optionsOf(watched, 'what is watched', { ...rules, known });
   }
   const request = {
     type: 'watch',
-    key: encode(isPrefix ? prefix : (key as Key)),
+    key: first === undefined ? new Uint8Array() : encode(first),
     isPrefix,
     history,
     ...(after === undefined ? { from: from ?? null } : positionAfter(after)),
@@ -58,7 +61,7 @@ export function rangeFilter<Key>(
   watched: Watched<Key>,
   encode: (key: Key) => Uint8Array,
 ): (answer: NamedAnswer) => NamedAnswer {
-  const { start, end } = 'prefix' in watched ? watched : {};
+  const { start, end } = watched as KeyRange<Key>;
   if (start === undefined && end === undefined) return (answer) => answer;
   const range = {
     start: start === undefined ? allKeys.start : toKey(encode(start)),

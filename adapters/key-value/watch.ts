@@ -29,7 +29,7 @@ const valuesPerAnswer = 1024;
 const maxUnreportedEntries = 1000;
 
 /** The old values that are kept for all clients that still read the current ones. */
-const maxKeptBytes = 128 << 20;
+export const maxKeptBytes = 128 << 20;
 
 /**
  * Yields the changes from the index `from` on. Without `from`, starts after the last entry that

@@ -309,7 +309,7 @@ export class HostedNode implements StartedNode {
       decode: (batch) =>
         mayHaveAddresses(batch) ? new Uint8Array(batch) : placeholderOf(batch, !!trace),
     });
-    await completeRecovery({ folder, cluster, id }, this.machine);
+    await completeRecovery({ folder, cluster, id }, this.machine, this.options.onRecovered);
     const store = await diskStore({ folder, cluster, node: id, commands });
     const { recovered } = store;
     const missing =

@@ -7,9 +7,9 @@
 import { open, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { asyncScheduler } from 'rxjs';
+import { asyncScheduler, identity } from 'rxjs';
 import * as v from 'valibot';
-import type { Machine } from '../replica/machine.js';
+import type { Machine, Pieces } from '../replica/machine.js';
 import { ReplicatedState } from '../replica/state/replicated-state.js';
 import { readAcknowledged } from '../storage/disk/acknowledged.js';
 import { fileMode, storeErrorOf, syncFolder, writeWhole } from '../storage/disk/folder.js';
@@ -79,6 +79,7 @@ export async function removeRecoveryPlan(folder: string): Promise<void> {
 export async function completeRecovery(
   { folder, cluster, id }: Pick<NewCluster, 'folder' | 'cluster' | 'id'>,
   machine: Machine,
+  change: (pieces: Pieces) => Pieces = identity,
 ): Promise<void> {
   if ((await plannedRecovery(folder)) === null) return;
   await withStoppedNode(folder, async (node) => {
@@ -98,7 +99,7 @@ export async function completeRecovery(
       const { marks: saved = null } = await readAcknowledged(folder);
       machine.replay.open({ saved, note: () => undefined }, asyncScheduler);
       await withFile(machine, folder, async () => {
-        const pieces = (await replay(node, machine)).snapshot();
+        const pieces = change((await replay(node, machine)).snapshot());
         await writeNewCluster({ ...plan, folder, id, source, pieces });
       });
     }

@@ -74,6 +74,7 @@ export { Store } from './store.js';
 export {
   answerOf,
   decodeTransaction,
+  encodeAnswer,
   encodeTransaction,
   isTransaction,
   setTime,

@@ -120,7 +120,7 @@ const doors: ((who: ReturnType<typeof operator>) => Promise<string>)[] = [
   ({ app }) => app({ type: 'export', prefix: '' }),
   ({ app }) => app({ type: 'run', name: 'tokens' }),
   ({ http }) => http(`/kv/keys/${token}`),
-  ({ http }) => http('/kv/?prefix=&encoding=base64&stale'),
+  ({ http }) => http('/kv/?all&encoding=base64&stale'),
   ({ http }) => http('/kv/?prefix=$requests/&encoding=base64'),
   ({ http }) => http(`/kv/?prefix=keys/${token}&count`),
   ({ http }) => http('/txn', { checks: [{ key: `keys/${token}`, value: 'a' }], operations: [] }),
@@ -208,7 +208,7 @@ it('a follower whose program lacks the table neither forwards an edit nor stream
   const { start, editor, boss } = await site(['a', 'b']);
   const [leader, follower] = [start(vault()), start(withoutKeys, 'b')];
   await follower.read(() => null);
-  const watch = await editor.open('/kv/?prefix=&watch&encoding=base64');
+  const watch = await editor.open('/kv/?all&watch&encoding=base64');
   expect(watch.statusCode).toBe(200);
   expect(await editor.app(forge)).toContain('forbidden');
   await leader.command.issue();

@@ -49,7 +49,7 @@ function actual({ rows }: ReadOnlyDatabase<typeof tables>, how: Read): unknown {
   const { text, rank } = how.row;
   const sources = [rows.byBoth(), rows.byBoth(text), rows.byBoth(text, rank), rows];
   let found = sources[how.fixed ?? 3] as Selection<Row, Value>;
-  for (const [name, value] of boundsOf(how)) found = found.range({ [name]: value });
+  for (const [name, value] of boundsOf(how)) found = found.range({ [name]: value, all: true });
   if (how.isReversed) found = found.reverse();
   if (how.after !== null) found = found.after(how.after, how.row);
   found = found.take(how.take);
@@ -152,6 +152,11 @@ it.each([seed, seed + 1, seed + 2])(
 it.each<[string, (rows: Database<typeof tables>['rows']) => unknown]>([
   ['a key must be a string', (rows) => rows.get(1 as never)],
   ['a range has no from', (rows) => rows.range({ from: 'a' } as never)],
+  ['prefix is empty', (rows) => rows.range({ prefix: '' })],
+  ['prefix is undefined', (rows) => rows.range({ prefix: undefined })],
+  ['gte is empty', (rows) => rows.range({ gte: '', lt: 'm' })],
+  ['lt is undefined', (rows) => rows.byCode().range({ lt: undefined })],
+  ['gte is null', (rows) => rows.byCode().range({ gte: null as never })],
   ['take needs a number', (rows) => rows.take(NaN)],
   ['call take after', (rows) => rows.take(1).reverse()],
   ['byBoth needs both', (rows) => rows.byBoth().after('a')],

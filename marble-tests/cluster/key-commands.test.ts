@@ -1,6 +1,10 @@
 /** The programs and commands of docs/guides/key-value.md, and other uses of these commands. */
-import { spawnSync } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
 import { afterAll, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { keyValueClient } from '../../adapters/key-value/client.js';
@@ -73,12 +77,44 @@ it('exports several pages of any bytes as they were imported', () => {
   expect(shell('rxraft export | true')).toEqual([1, expect.stringContaining('ended before')]);
 });
 
+it('exports one revision while transfers go on, also into a slow pipe', async () => {
+  const [count, padding] = [6000, ' '.repeat(500)];
+  const put = (at: number, cents: number) => ({ put: `t/${at + 1000}`, value: cents + padding });
+  for (let first = 0; first < count; first += 1000) {
+    const operations = Array.from({ length: 1000 }, (_, at) => put(first + at, 0));
+    await store.transaction({ operations });
+  }
+  const env = { ...process.env, RXRAFT_NODES: nodes.join() };
+  const rxraft = `"${process.execPath}" "${program}" export --prefix t/`;
+  const script = `${rxraft} | { head -c 1 >/dev/null; sleep 3; cat; } > t.txt; ${rxraft} --sqlite t.db`;
+  const exported = promisify(execFile)('bash', ['-eo', 'pipefail', '-c', script], {
+    cwd: folder,
+    env,
+  });
+  for (let cents = 1; exported.child.exitCode === null; cents += 1) {
+    await store.transaction({ operations: [put(0, -cents), put(count - 1, cents)] });
+  }
+  await exported;
+  const values = readFileSync(join(folder, 't.txt'), 'utf8').matchAll(/"value":"(-?\d+)/g);
+  const cents = Array.from(values, ([, text]) => Number(text));
+  expect(cents).toHaveLength(count);
+  expect(cents.at(-1)).toBeGreaterThan(0);
+  expect(cents.reduce((sum, each) => sum + each)).toBe(0);
+  const database = new DatabaseSync(join(folder, 't.db'));
+  const total = database.prepare('select count(*) as count, sum(value) as sum from keys').get();
+  database.close();
+  expect(total).toEqual({ count, sum: 0 });
+});
+
 it.each([
   ['put taken b --ttl 9 --if-absent', 1, 'taken: the key exists already'],
   ['put taken b --ttl 9 --if b', 1, 'taken: the value is different'],
   ['put taken b --ttl 0', 2, 'seconds, above 0'],
   [`put taken b --if $'caf\\xe9'`, 2, 'not UTF-8'],
   ['delete --prefix ""', 2, 'use --all'],
+  ['list ""', 2, 'leave the prefix out'],
+  ['export --prefix ""', 2, 'leave the prefix out'],
+  ['watch --prefix ""', 2, 'leave the prefix out'],
   ['delete taken --prefix t', 2, 'give one of'],
   [`txn <<< '{"checks":[{"key":"taken","absent":true}],"operations":[]}'`, 1, '"failedCheck":0'],
   [`txn <<< '{"check":[],"operations":[{"delete":"taken"}]}'`, 1, 'no field "check"'],

@@ -109,14 +109,14 @@ it.each([
 });
 
 it.each<[object, string]>([
-  [{ prefix: '' }, 'this range has all keys'],
-  [{ prefix: '', end: 'm' }, 'the prefix of the keys to delete is empty'],
-  [{ prefix: '', start: 'a' }, 'the prefix of the keys to delete is empty'],
-  [{ start: '', end: 'm' }, 'the start of the keys to delete is empty'],
+  [{ prefix: '' }, 'the prefix is empty'],
+  [{ prefix: '', end: 'm' }, 'the prefix is empty'],
+  [{ prefix: '', start: 'a' }, 'the prefix is empty'],
+  [{ start: '', end: 'm' }, 'the start is empty'],
   [{ prefix: '', end: 'm', all: true }, 'done'],
-  [{ prefix: 'b', start: '' }, 'done'],
+  [{ prefix: 'b', start: '' }, 'the start is empty'],
   [{ end: 'm' }, 'done'],
-])('deleting %j from a shell gives "%s", and the methods at most warn', async (range, text) => {
+])('deleting %j gives "%s" over HTTP and by the methods', async (range, text) => {
   await node.put('b', '');
   const request = { operations: [{ deleteRange: range }] };
   const query = new URLSearchParams({ ...range }).toString();
@@ -127,13 +127,9 @@ it.each<[object, string]>([
   expect(answers.flat()).toEqual(each(3, text));
   expect(await node.get('b')).toBe(text === 'done' ? undefined : '');
 
-  const warn = vi.spyOn(console, 'warn').mockReturnValue();
-  onTestFinished(() => warn.mockRestore());
-  const fresh = keyValueClient([address], { webSocket: WebSocket });
-  onTestFinished(fresh.close);
-  await Promise.all([fresh.deleteRange(range), fresh.transaction(request)]);
-  expect(warn.mock.calls.flat()).toEqual(each(text.endsWith('empty') ? 1 : 0, text));
-  expect(await node.get('b')).toBeUndefined();
+  const deletions = [node.deleteRange(range), node.transaction(request)];
+  const outcomes = deletions.map((deletion) => deletion.then(() => 'done', String));
+  expect(await Promise.all(outcomes)).toEqual(each(2, text));
 });
 
 it('a lease over HTTP has the limit of any time to live', async () => {

@@ -11,7 +11,7 @@ import { cleanUp, Run, temporaryFolder, untilReady } from './cluster.js';
 /** The stream up to its first values. */
 async function events(address: string, query: string, id = ''): Promise<string> {
   const options = { headers: { 'last-event-id': id }, signal: AbortSignal.timeout(30_000) };
-  const { body } = await fetch(`http://${address}/kv/?prefix=&watch&${query}`, options);
+  const { body } = await fetch(`http://${address}/kv/?all&watch&${query}`, options);
   let text = '';
   for await (const chunk of body as unknown as AsyncIterable<Uint8Array>) {
     text += Buffer.from(chunk).toString();
@@ -45,7 +45,7 @@ afterAll(async () => {
 
 async function typed(store: KeyValueStore<string, string>, options: WatchOptions): Promise<string> {
   const event$ = store
-    .watch$({ prefix: '' }, options)
+    .watch$({ all: true }, options)
     .pipe(first(({ type }) => type === 'current' || type === 'changes'));
   return JSON.stringify(await firstValueFrom(event$));
 }
@@ -87,7 +87,7 @@ describe.each<[string, (on: typeof short, position: typeof short.position) => Pr
 it('each id is the revision as a number, and each list names the history', async () => {
   const { after, history } = long.position;
   expect([long.ids[0], ...long.ids.map(Number)]).toEqual([String(after), after, after]);
-  const page: unknown = await (await fetch(`http://${long.address}/kv/?prefix=`)).json();
+  const page: unknown = await (await fetch(`http://${long.address}/kv/?all`)).json();
   expect([page, await long.node.list()]).toMatchObject([{ history }, { history }]);
 });
 

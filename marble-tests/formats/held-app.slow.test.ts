@@ -8,7 +8,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { defineApp, table, triggerState } from '../../adapters/app/index.js';
 import { startApp } from '../../adapters/app/node.js';
-import { withHold } from '../../adapters/cli/restore/pending-work.js';
+import { withHold } from '../../adapters/app/data/work.js';
 import { receiveBackup, withBackup } from '../../adapters/server/backup.js';
 import { writeNewCluster } from '../../adapters/server/new-cluster.js';
 import { cleanUp, temporaryFolder } from '../cluster/cluster.js';

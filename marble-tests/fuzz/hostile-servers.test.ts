@@ -157,7 +157,7 @@ async function round(hostile: HostileServer, lasting: Clients): Promise<void> {
   };
   const watching = new Subscription();
   watching.add(ignoreErrors(fresh.observed.state$));
-  watching.add(ignoreErrors(fresh.store.watch$({ prefix: '' })));
+  watching.add(ignoreErrors(fresh.store.watch$({ all: true })));
   watching.add(ignoreErrors(watchThroughReconnects({ urls: nodes, ...watch, ...options })));
   for (let number = 0; number < requestsEach; number += 1) {
     const each = [fresh, lasting].flatMap((clients) => sendRequests(clients, number));
@@ -183,7 +183,7 @@ async function expectToWork({ store, replica, observed }: Clients): Promise<void
   expect(await answered(() => replica.dispatch('x'))).toBe(correctResult);
   const isCorrect = filter((state) => state === correctState);
   await firstValueFrom(observed.state$.pipe(isCorrect, inTime('a correct state')));
-  await firstValueFrom(store.watch$({ prefix: '' }).pipe(take(1), inTime('a correct watch')));
+  await firstValueFrom(store.watch$({ all: true }).pipe(take(1), inTime('a correct watch')));
 }
 
 it(`hostile servers, RXRAFT_SEED=${seed}: each request ends, and clients recover`, async () => {

@@ -312,7 +312,7 @@ describe('a watch', () => {
       index: 1,
       changes: [{ key: Uint8Array.of(255), value: null }],
     });
-    await expect(firstValueFrom(come().watch$({ prefix: '' }))).rejects.toThrow(DecodeError);
+    await expect(firstValueFrom(come().watch$({ all: true }))).rejects.toThrow(DecodeError);
     const tooLong = 'k'.repeat(maxKeyBytes + 1);
     await expect(firstValueFrom(come().watch$({ key: tooLong }))).rejects.toThrow(NotApplied);
   });

@@ -6,7 +6,7 @@ import { KeyValueCluster } from '../../adapters/testing/key-value-cluster.js';
 import { marbles } from '../marbles.js';
 
 const values$ = (store: KeyValueStore<string, string>, after?: number) =>
-  store.watch$({ prefix: '' }, after === undefined ? { from: 1 } : { after }).pipe(
+  store.watch$({ all: true }, after === undefined ? { from: 1 } : { after }).pipe(
     filter((event) => event.type === 'changes'),
     map(({ changes }) => changes.map(({ value }) => value ?? 'x').join('')),
   );

@@ -28,15 +28,15 @@ it('keeps revisions and deadlines through a restart, and leaves nothing running'
   await expect.poll(async () => (await store.list()).entries, poll).toEqual(entries);
   const client = keyValueClient([a], { webSocket: WebSocket });
   const { revision: after } = await client.list();
-  const streams = [store.watch$({ prefix: '' }), store.lease$({ ttlMs: 600_000 })] as const;
+  const streams = [store.watch$({ all: true }), store.lease$({ ttlMs: 600_000 })] as const;
   const ended = Promise.all([lastValueFrom(streams[0]), lastValueFrom(streams[1])]);
   await firstValueFrom(streams[1].pipe(switchMap((lease) => store.put('held', 'v', { lease }))));
   for (const { watch$ } of [store, client]) {
-    const deleted$ = watch$({ prefix: '' }, { after }).pipe(
+    const deleted$ = watch$({ all: true }, { after }).pipe(
       first((event) => event.type === 'changes' && event.changes[0]?.value === undefined),
     );
     expect(await firstValueFrom(deleted$)).toMatchObject({ changes: [{ key: 'held' }] });
-    expect(await firstValueFrom(watch$({ prefix: '' }, { after: 0 }))).toMatchObject({
+    expect(await firstValueFrom(watch$({ all: true }, { after: 0 }))).toMatchObject({
       type: 'current',
       values: [{ key: 'kept' }],
     });

@@ -62,7 +62,14 @@ it.each<[keyof Node, string, unknown[]]>([
   ['count', 'no field "limit"', [{ limit: 1 }]],
   ['deleteRange', 'give the prefix', [{}]],
   ['deleteRange', 'give the prefix', [{ start: 'a', end: undefined }]],
+  ['deleteRange', 'the prefix is empty', [{ prefix: '' }]],
   ['deleteRange', 'is an object', []],
+  ['list', 'the prefix is empty', [{ prefix: '' }]],
+  ['list', 'the prefix is undefined', [{ prefix: undefined }]],
+  ['list', 'the start is empty', [{ start: '', end: 'm' }]],
+  ['list', 'all must be true', [{ prefix: '', all: 'false' }]],
+  ['count', 'the end is undefined', [{ prefix: 'a', end: undefined }]],
+  ['transaction', 'the prefix is empty', steps({ list: { prefix: '' } })],
   ['transaction', 'is an object', [null]],
   ['transaction', 'must be arrays', [{}]],
   ['transaction', 'no field "check"', [{ check: [], operations: [] }]],
@@ -115,12 +122,22 @@ it('compareAndSet takes a lock that expires', async () => {
   expect(await lock()).toBe('done');
 });
 
+it('reads all keys without a bound, or with all: true beside an empty one', async () => {
+  const { put, count, watch$ } = alone();
+  await settle(Promise.all(['a', 'b'].map((key) => put(key, ''))));
+  const ranges = [{}, { all: true }, { prefix: '', start: undefined, all: true }] as const;
+  for (const range of ranges) expect(await settle(count(range))).toBe(2);
+  expect(await settle(count({ prefix: 'a', start: '', all: true }))).toBe(1);
+  expect(await settle(count({ end: '' }))).toBe(0);
+  await expect(firstValueFrom(watch$({ prefix: '' }))).rejects.toThrow('the prefix is empty');
+});
+
 it('a watch keeps to its range', async () => {
   const { put, watch$ } = alone();
   const putAll = () => settle(Promise.all(['a', 'b', 'c'].map((key) => put(key, ''))));
   const pairs: unknown[] = [];
   await putAll();
-  watch$({ prefix: '', start: 'b', end: 'c' }, { after: 0 }).subscribe((event) => {
+  watch$({ all: true, start: 'b', end: 'c' }, { after: 0 }).subscribe((event) => {
     if (event.type === 'current') pairs.push(...event.values);
     if (event.type === 'changes') pairs.push(...event.changes);
   });
@@ -215,7 +232,7 @@ describe('the budget', () => {
       await expect(settle(firstValueFrom(store.lease$({ ttlMs: 1000 })))).rejects.toThrow(
         StateFull,
       );
-      expect(await settle(store.deleteRange({ prefix: '' }))).toBe(5);
+      expect(await settle(store.deleteRange({ all: true }))).toBe(5);
       expect(await settle(store.compareAndSet('k', 'other', text(400)))).toBe('conflict');
     }
   });

@@ -34,7 +34,7 @@ it('gets the current values once, although other writes overflow the recent comm
 
 it('errors with its node', async () => {
   const store = new ClockedCluster({ ids: ['a'] }).node('a');
-  const ended = lastValueFrom(store.watch$({ prefix: '' })).catch(String);
+  const ended = lastValueFrom(store.watch$({ all: true })).catch(String);
   await pass(1000);
   store.requests.tracker.end(new Error('the disk failed'));
   expect(await ended).toContain('the disk failed');

@@ -71,7 +71,7 @@ it.each([seed, ...inCampaign(seed + 1, seed + 2)])(
     const stable = cluster.node('c');
     const watched: string[] = [];
     stable
-      .watch$({ prefix: '' }, { from: 1 })
+      .watch$({ all: true }, { from: 1 })
       .subscribe((event) => watched.push(...changesOf(event)));
     const held: { lease: Lease; end: () => void }[] = [];
 
@@ -189,7 +189,7 @@ it.each([seed, ...inCampaign(seed + 1, seed + 2)])(
       expect(new Set(cluster.ids.map((id) => checksumOf(cluster.node(id)))).size).toBe(1);
     }
     for (const { end } of held) end();
-    await settle(stable.deleteRange({ prefix: '' }));
+    await settle(stable.deleteRange({ all: true }));
     await pass(200);
     expect(stable.application.bytes).toBe(0);
   },
@@ -204,7 +204,7 @@ it('a watch continues after each revision within one log entry', async () => {
   const seen = [...entries, { revision }].map(({ revision: after }) => {
     const events: string[] = [];
     store
-      .watch$({ prefix: '' }, { after })
+      .watch$({ all: true }, { after })
       .subscribe((event) => events.push(changesOf(event).join()));
     return events;
   });

@@ -29,7 +29,7 @@ it.each([
 
 it.each([
   [{ prefix: 'a/' }, true],
-  [{ prefix: 'é', start: '' }, true],
+  [{ prefix: 'é', start: '', all: true as const }, true],
   [{ start: 'a/1', end: 'a0' }, true],
   [{ start: 'a/1', end: 'a0\0' }, false],
   [{ start: 'a/1', end: 'é1' }, false],

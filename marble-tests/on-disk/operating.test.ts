@@ -121,7 +121,7 @@ it('starts empty in a folder that has only the file', async () => {
   await node.stop();
   const other = temporaryFolder();
   cpSync(join(folder, recordsFileName), join(other, recordsFileName));
-  expect(await start({ folder: other }).count({ prefix: '' })).toBe(0);
+  expect(await start({ folder: other }).count({ all: true })).toBe(0);
 });
 
 it.each([true, false])(
@@ -136,7 +136,7 @@ it.each([true, false])(
     expect(output).toContain('--alone --cluster new --on-disk');
     expect(recordsIn(folder)).toEqual([]);
     node = start({ cluster: 'new' });
-    expect(await node.count({ prefix: '' })).toBe(125);
+    expect(await node.count({ all: true })).toBe(125);
     expect(await node.get('b119')).toBe(value);
   },
 );

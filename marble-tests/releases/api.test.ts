@@ -26,6 +26,10 @@ it.each([
   ['frames', framesOf],
 ])('the %s include those of the baseline, and are those of the report', async (name, factsOf) => {
   const facts = await factsOf(current);
-  expect(reportOfBaseline(name).filter((fact) => !facts.includes(fact))).toEqual([]);
+  // The changelog's step: a read of all keys says `all` instead of an empty prefix.
+  const baseline = reportOfBaseline(name).map((fact) =>
+    fact.replace(/^GET \/kv\/\?prefix=(?=[:&])/, 'GET /kv/?all'),
+  );
+  expect(baseline.filter((fact) => !facts.includes(fact))).toEqual([]);
   await expect(`${facts.join('\n')}\n`, hint).toMatchFileSnapshot(`report/${name}.txt`);
 });

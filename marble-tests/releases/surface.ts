@@ -48,8 +48,8 @@ const transaction = JSON.stringify({
 /** `LEASE` is the last one that the node has granted. */
 const orderedRequests = [
   ...['POST /txn', 'POST /txn', 'GET /txn', 'PUT /kv/e?ttl=600&if-absent', 'GET /kv/e'],
-  ...['GET /kv/e If-None-Match ETAG', 'GET /kv/?prefix=', 'GET /kv/?start=a&end=z&reverse&limit=1'],
-  ...['GET /kv/?prefix=&count&stale', 'GET /kv/?prefix=t&encoding=base64'],
+  ...['GET /kv/e If-None-Match ETAG', 'GET /kv/?all', 'GET /kv/?start=a&end=z&reverse&limit=1'],
+  ...['GET /kv/?all&count&stale', 'GET /kv/?prefix=t&encoding=base64'],
   ...['GET /kv/e?watch', 'GET /kv/?prefix=e&watch&after=0'],
   ...['POST /leases?ttl=600', 'PUT /kv/f?lease=LEASE', 'PUT /leases/LEASE', 'DELETE /leases/LEASE'],
   ...['PUT /leases/1', 'DELETE /kv/?prefix=e', 'DELETE /kv/?prefix=', 'DELETE /kv/?all'],
@@ -62,7 +62,7 @@ export async function routesOf(version: Version): Promise<string[]> {
   const facts: string[] = [];
   let etag = '';
   let lease = 0;
-  await until('lists', async () => (await fetch(`http://${address}/kv/?prefix=`)).ok);
+  await until('lists', async () => (await fetch(`http://${address}/kv/?limit=1`)).ok);
   for (const request of [...requests, ...orderedRequests]) {
     const [method = '', path = '', header, value = ''] = request.split(' ');
     const response = await fetch(`http://${address}${path.replace('LEASE', String(lease))}`, {

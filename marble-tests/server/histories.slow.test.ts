@@ -177,7 +177,7 @@ it.each([
   await store.compareAndSet('kept', '1', '2');
   await store.compareAndSet('kept', '1', '3');
   const events: WatchEvent<string, string>[] = [];
-  store.watch$({ prefix: '' }).subscribe((event) => events.push(event));
+  store.watch$({ all: true }).subscribe((event) => events.push(event));
   await expect.poll(() => events, patience).not.toEqual([]);
   const history = await historyAt(first);
   await stop();

@@ -88,7 +88,7 @@ it('a watch that continues a list does not see the removals again', async () => 
   clock.aheadMs = hourMs;
   const { revision } = await settle(store.list());
   const types: string[] = [];
-  store.watch$({ prefix: '' }, { after: revision }).subscribe(({ type }) => types.push(type));
+  store.watch$({ all: true }, { after: revision }).subscribe(({ type }) => types.push(type));
   await pass(2000);
   expect(types).toEqual(['watching']);
 });

@@ -93,7 +93,7 @@ export function scansOf(
   const ids = valuesOf(exact, 'id')?.filter((id) => typeof id === 'string');
   if (ids !== undefined) {
     return ids.map((id) => ({
-      select: (from) => tableOf(from, model).range({ gte: id, lte: id }),
+      select: (from) => tableOf(from, model).range({ gte: id, lte: id, all: true }),
       order: [],
     }));
   }
@@ -117,7 +117,7 @@ function scansOfIndex(model: string, { fields }: Index, all: readonly Condition[
   const bounds = boundsOf(all.filter(({ field }) => field === order[0]));
   if (order === fields && Object.keys(bounds).length === 0) return null;
   return prefixes.map((prefix) => ({
-    select: (db) => byIndex(tableOf(db, model), fields, ...prefix).range(bounds),
+    select: (db) => byIndex(tableOf(db, model), fields, ...prefix).range({ ...bounds, all: true }),
     order,
   }));
 }

@@ -72,7 +72,8 @@ export class Selected implements Selection<unknown, unknown> {
     this.#window = window;
   }
 
-  range(bounds: Bounds<unknown>): Selected {
+  range({ all, ...bounds }: Bounds<unknown>): Selected {
+    if (all !== true) Object.entries(bounds).forEach(requireBound);
     const given = Object.entries(bounds).filter(([, value]) => value !== undefined);
     const ranges = given.map(([name, value]) => rangeOf(this.#source, name, value));
     return this.#with({
@@ -285,6 +286,14 @@ function keyOfArgument(value: unknown): Key {
   if (key !== missingValue || value === null || value === undefined) return key;
   const kind = typeof value === 'number' ? 'NaN' : typeof value;
   throw new TypeError(`an index has no ${kind}: give a string, number, boolean, Date or null`);
+}
+
+/** An unset variable must not select other records. `gt: ''` begins a walk through the keys. */
+function requireBound([name, value]: [string, unknown]): void {
+  const isEmpty = value === '' && (name === 'prefix' || name === 'gte');
+  if (!isEmpty && value !== undefined && value !== null) return;
+  const fault = isEmpty ? 'empty' : String(value);
+  throw new TypeError(`range: ${name} is ${fault}: give a value, or add all: true to allow that`);
 }
 
 /** A record that lacks the field is within no bounds. */

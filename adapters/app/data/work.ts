@@ -1,6 +1,7 @@
 /** What the data says of timers, tasks and crons: how many there are, and whether they may run. */
-import type { PendingWork } from '../../replica/index.js';
-import { keyOf, withPrefix } from '../../store/index.js';
+import type { PendingWork, Pieces } from '../../replica/index.js';
+import { keyOf, snapshotWith, withPrefix } from '../../store/index.js';
+import { plainValues } from '../model/users.js';
 import type { AppState } from './app-state.js';
 import { ownKeys, textOfKey, timersTable } from './layout.js';
 
@@ -8,6 +9,11 @@ const maxNames = 100;
 
 export function isHeld({ store }: AppState): boolean {
   return store.keys.get(ownKeys.hold) !== null;
+}
+
+/** The snapshot of an app, with or without a hold. */
+export function withHold(pieces: Pieces, holds: boolean): Pieces {
+  return snapshotWith(pieces, ownKeys.hold, holds ? plainValues.encode(true) : null);
 }
 
 /**

@@ -1,6 +1,6 @@
 /**
- * While the data has the key `$hold`, no timer, task or cron of the app begins. `rxraft hold` and
- * `rxraft restore` write that key, and `rxraft resume` deletes it.
+ * While the data has the key `$hold`, no timer, task or cron of the app begins. `rxraft hold`,
+ * `restore` and `recover` write that key, and `rxraft resume` deletes it.
  *
  * The leader stops the work when it applies the key. The jobs between the write and that moment
  * ask `isHeldIn`.

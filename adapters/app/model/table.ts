@@ -120,6 +120,11 @@ export interface Bounds<Value> {
   readonly lt?: Value | undefined;
   readonly lte?: Value | undefined;
   readonly prefix?: (Value & string) | undefined;
+  /**
+   * Allows a bound that limits nothing, as for an optional filter. Without it, `range` throws for a
+   * bound that is undefined or null, and for an empty `prefix` or `gte`.
+   */
+  readonly all?: true;
 }
 
 /** Records in the order of an index, and then of their keys. Each read returns new objects. */

@@ -14,7 +14,7 @@ import type { RecordReader } from '../app/reader.js';
 import { liveRecords } from '../app/reader.js';
 import { jsonBytes } from '../json.js';
 import type { KeyFlags, KeyReader } from '../store.js';
-import { withStore } from '../store.js';
+import { pagesOf, withStore } from '../store.js';
 import type { PastFlags } from './flags.js';
 import { withPastOf } from './flags.js';
 
@@ -83,5 +83,6 @@ function pastKeys({ store, position }: Past, signal: AbortSignal): KeyReader {
     closed$: NEVER,
     close: noop,
   };
-  return storeMethods(transport, { keys: jsonBytes, values: jsonBytes }, true);
+  const keys = storeMethods(transport, { keys: jsonBytes, values: jsonBytes });
+  return { ...keys, scan: (prefix) => pagesOf(keys, { prefix, all: true }) };
 }

@@ -12,6 +12,16 @@ export interface NewClusterFlags {
   readonly afterIndex?: LogIndex;
 }
 
+export const heldText = `
+The app is on hold: commands and queries work, but no timer, task or cron runs.
+Start the app, and give these commands its address as --nodes:
+
+  rxraft list '$timers/' --values   lists the work
+  rxraft cancel NAME/KEY            removes a timer or a task
+  rxraft skip '$cron/NAME'          skips the due firings of a cron (or NAME/KEY)
+  rxraft resume                     ends the hold
+`;
+
 export function describe({ cluster, index, time }: BackupHead): string {
   return stripControlChars(`entries up to ${index} of the cluster ${cluster}, from ${time}`);
 }

@@ -1,10 +1,10 @@
-/** The timers, tasks and crons in the snapshot of an app, and the hold on them. */
-import { ownKeys, timersTable } from '../../app/data/layout.js';
+/** The timers, tasks and crons in the snapshot of an app. */
+import { timersTable } from '../../app/data/layout.js';
 import type { Timer } from '../../app/leader/context.js';
 import { plainValues } from '../../app/model/users.js';
 import { stripControlChars, table } from '../../codec/text.js';
 import type { Pieces } from '../../replica/index.js';
-import { keyOf, scanSnapshot, snapshotWith, valueOf, withPrefix } from '../../store/index.js';
+import { scanSnapshot, valueOf, withPrefix } from '../../store/index.js';
 
 /** The work of one kind and name. */
 interface Group {
@@ -15,23 +15,12 @@ interface Group {
   earliest: number;
 }
 
-export interface PendingWork {
-  readonly isHeld: boolean;
-  /** The earliest first, so those with due work precede the others. */
-  readonly groups: readonly Group[];
-}
-
 const maxRows = 20;
 
-/** Leaves out the failed work, which runs only if an operator retries it. */
-export async function pendingWorkIn(pieces: Pieces, now: number): Promise<PendingWork> {
-  const timers = withPrefix(`${timersTable}/`);
+/** The earliest first. Leaves out the failed work, which runs only if an operator retries it. */
+export async function pendingWorkIn(pieces: Pieces, now: number): Promise<Group[]> {
   const groups = new Map<string, Group>();
-  let isHeld = false;
-  for await (const record of scanSnapshot(pieces, { start: ownKeys.hold, end: timers.end })) {
-    const key = keyOf(record);
-    isHeld ||= key === ownKeys.hold;
-    if (key < timers.start) continue;
+  for await (const record of scanSnapshot(pieces, withPrefix(`${timersTable}/`))) {
     const { queue, name, at } = plainValues.decode(valueOf(record)) as Timer;
     if (queue === 'failed') continue;
     const kind = queue === 'command' ? 'timer' : queue;
@@ -40,14 +29,10 @@ export async function pendingWorkIn(pieces: Pieces, now: number): Promise<Pendin
     group.earliest = Math.min(group.earliest, at);
     groups.set(`${kind} ${name}`, group);
   }
-  return { isHeld, groups: [...groups.values()].sort((a, b) => a.earliest - b.earliest) };
+  return [...groups.values()].sort((a, b) => a.earliest - b.earliest);
 }
 
-export function withHold(pieces: Pieces, isHeld: boolean): Pieces {
-  return snapshotWith(pieces, ownKeys.hold, isHeld ? plainValues.encode(true) : null);
-}
-
-export function describeWork({ groups }: PendingWork): string {
+export function describeWork(groups: readonly Group[]): string {
   if (groups.length === 0) return 'The data has no pending timer, task or cron.\n';
   const rows = groups
     .slice(0, maxRows)

@@ -3,6 +3,7 @@ import { existsSync, realpathSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { validateNodeId } from '../../../lib/cluster-config.js';
 import type { NodeId } from '../../../lib/position.js';
+import { withHold } from '../../app/data/work.js';
 import type { Moment } from '../../archive/index.js';
 import { stripControlChars } from '../../codec/text.js';
 import type { Pieces } from '../../replica/index.js';
@@ -16,8 +17,8 @@ import { isSnapshotOfApp } from '../../store/index.js';
 import { InputError, UsageError } from '../input.js';
 import { withPastOf } from '../past/flags.js';
 import type { NewClusterFlags } from './new-cluster.js';
-import { describe, nameOf, stepsOfApp, stepsOfStore } from './new-cluster.js';
-import { describeWork, pendingWorkIn, withHold } from './pending-work.js';
+import { describe, heldText, nameOf, stepsOfApp, stepsOfStore } from './new-cluster.js';
+import { describeWork, pendingWorkIn } from './pending-work.js';
 
 export interface RestoreFlags extends NewClusterFlags {
   readonly id: NodeId;
@@ -37,21 +38,6 @@ interface Data {
 
 /** A snapshot is the same for both kinds of node. */
 const kindHint = '\nIf the old nodes had --on-disk (onDisk), give it to the new ones, too.\n';
-
-const heldText = `
-The app is on hold: commands and queries work, but no timer, task or cron runs.
-Start the app, and give these commands its address as --nodes:
-
-  rxraft list '$timers/' --values   lists the work
-  rxraft cancel NAME/KEY            removes a timer or a task
-  rxraft skip '$cron/NAME'          skips the due firings of a cron (or NAME/KEY)
-  rxraft resume                     ends the hold
-`;
-
-const notHeldText = `
-The due work runs as soon as you start the app, and the rest at its time. To prevent
-that, as in a drill, delete the new folder, and restore again with --hold.
-`;
 
 export async function restore(path: string, flags: RestoreFlags): Promise<void> {
   const { id, afterIndex } = flags;
@@ -140,7 +126,7 @@ async function* until(signal: AbortSignal, pieces: Pieces): AsyncGenerator<Uint8
 /** Resolves with the change of the snapshot, and with what to tell the operator at the end. */
 async function planHold(
   data: Data,
-  { hold, at }: RestoreFlags,
+  { hold }: RestoreFlags,
 ): Promise<{ change: (pieces: Pieces) => Pieces; text: string }> {
   if (!data.isApp) {
     if (hold !== true) return { change: (pieces) => pieces, text: '' };
@@ -150,10 +136,9 @@ async function planHold(
     );
   }
   const work = await data.read((pieces) => pendingWorkIn(pieces, Date.now()));
-  const isHeld = hold ?? (at !== undefined || work.isHeld);
-  const warning = work.groups.length > 0 ? notHeldText : '';
+  const isHeld = hold !== false;
   return {
-    change: (pieces) => (isHeld === work.isHeld ? pieces : withHold(pieces, isHeld)),
-    text: `\n${describeWork(work)}${isHeld ? heldText : warning}`,
+    change: (pieces) => withHold(pieces, isHeld),
+    text: `\n${describeWork(work)}${isHeld ? heldText : ''}`,
   };
 }

@@ -16,7 +16,7 @@ import { ExportedSecrets } from '../secret-tables.js';
 import type { Selection, SelectionFlags } from '../selection.js';
 import { noTables, prefixesOf } from '../selection.js';
 import type { KeyReader } from '../store.js';
-import { jsonKey, keyCount, pagesOf } from '../store.js';
+import { jsonKey, keyCount } from '../store.js';
 import type { Cell } from './database.js';
 import { createDatabase, requireNewDatabase } from './database.js';
 import { cellOf, Tables } from './tables.js';
@@ -101,7 +101,7 @@ async function* copyKeys(
   database.exec('create table keys (key text primary key, value, revision integer, expiresAt)');
   const insert = database.prepare('insert into keys values (?, ?, ?, ?)');
   let done = 0;
-  for await (const entries of pagesOf(store, { prefix })) {
+  for await (const entries of store.scan(prefix)) {
     for (const { key, value, revision, expiresAt } of entries) {
       secrets.addKey(key);
       insert.run(textOrBlob(key), textOrBlob(value), revision, timeCell(expiresAt));

@@ -15,5 +15,5 @@ export function codecIn(query: Query): Codec<unknown> {
 }
 
 export function typedWith<T>(codec: Codec<T>): TypedTransactions<T, T> {
-  return new TypedTransactions({ keys: codec, values: codec }, true);
+  return new TypedTransactions({ keys: codec, values: codec });
 }

@@ -3,6 +3,7 @@ import { byteCodec } from '../../codec/values.js';
 import type { RouteRequest } from '../../server/http.js';
 import type { Reply } from '../../server/reply.js';
 import { errorReply, jsonReply, unknownStatus } from '../../server/reply.js';
+import { requireBounds } from '../input.js';
 import type { KeyRange, ListOptions } from '../typed-transactions.js';
 import { refuseConditions } from './conditions.js';
 import { continued, shortCursor } from './cursor.js';
@@ -13,8 +14,9 @@ import type { ClientStore } from './store.js';
 import { run } from './store.js';
 
 const bounds = ['prefix', 'start', 'end'];
-const ofList = [...bounds, 'reverse', 'limit', 'cursor'];
-const ofRange = [...ofList, 'count', 'all'];
+export const rangeFields = [...bounds, 'all'];
+const ofList = [...rangeFields, 'reverse', 'limit', 'cursor'];
+const ofRange = [...ofList, 'count'];
 
 const typed = typedWith(byteCodec);
 
@@ -32,8 +34,10 @@ export async function listRange({ query }: RouteRequest, store: ClientStore): Pr
     limit: numberIn(query, 'limit'),
     cursor: textIn(query, 'cursor'),
   };
+  // Only the client's bounds are checked: those that a cursor adds may be empty.
+  requireBounds(list, (key: Uint8Array) => key);
   const read = (options: ListOptions<Uint8Array>): ReturnType<typeof run> =>
-    run(store, typed.operation({ list: options }), query.has('stale'));
+    run(store, typed.operation({ list: { ...options, all: true } }), query.has('stale'));
   const result = await read(await continued(list, read));
   const { entries, cursor: whole } = json.page(result);
   const cursor = whole && (await shortCursor(whole, list, read));
@@ -42,7 +46,7 @@ export async function listRange({ query }: RouteRequest, store: ClientStore): Pr
 }
 
 export async function countRange({ query }: RouteRequest, store: ClientStore): Promise<Reply> {
-  allowOnly(query, [...bounds, 'count', 'stale']);
+  allowOnly(query, [...rangeFields, 'count', 'stale']);
   const operation = typed.operation({ count: rangeIn(query) });
   const { count, revision } = await run(store, operation, query.has('stale'));
   return jsonReply(200, { count, revision });
@@ -50,9 +54,9 @@ export async function countRange({ query }: RouteRequest, store: ClientStore): P
 
 export async function deleteRange(request: RouteRequest, store: ClientStore): Promise<Reply> {
   const { query } = request;
-  allowOnly(query, [...bounds, 'all']);
+  allowOnly(query, rangeFields);
   refuseConditions(request);
-  const range = typed.rangeToDelete({ ...rangeIn(query), ...(query.has('all') && { all: true }) });
+  const range = typed.rangeToDelete(rangeIn(query));
   let deleted = 0;
   try {
     for (;;) {
@@ -67,6 +71,7 @@ export async function deleteRange(request: RouteRequest, store: ClientStore): Pr
   }
 }
 
-function rangeIn(query: Query): KeyRange<Uint8Array> {
-  return Object.fromEntries([...query].filter(([name]) => bounds.includes(name)));
+export function rangeIn(query: Query): KeyRange<Uint8Array> {
+  const given = Object.fromEntries([...query].filter(([name]) => bounds.includes(name)));
+  return query.has('all') ? { ...given, all: true } : given;
 }

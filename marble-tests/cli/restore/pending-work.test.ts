@@ -1,11 +1,8 @@
 /** The list of pending work, and the hold, on snapshots of several pieces. */
 import { expect, it } from 'vitest';
+import { withHold } from '../../../adapters/app/data/work.js';
 import { plainValues } from '../../../adapters/app/model/users.js';
-import {
-  describeWork,
-  pendingWorkIn,
-  withHold,
-} from '../../../adapters/cli/restore/pending-work.js';
+import { describeWork, pendingWorkIn } from '../../../adapters/cli/restore/pending-work.js';
 import type { Pieces } from '../../../adapters/replica/index.js';
 import { packHead } from '../../../adapters/replica/state/snapshot-head.js';
 import { allKeys, keyOf, scanSnapshot, Store } from '../../../adapters/store/index.js';
@@ -42,7 +39,7 @@ it.each([
   const keys = [...named('$attempts/', before), ...named('notes/', after)].sort();
   const held = (): Pieces => withHold(snapshotOf(keys.map((key) => [key, 1])), true);
   expect(await keysOf(held())).toEqual([...keys, '$hold'].sort());
-  expect(await pendingWorkIn(held(), 0)).toEqual({ isHeld: true, groups: [] });
+  expect(await pendingWorkIn(held(), 0)).toEqual([]);
   expect(await keysOf(withHold(held(), false))).toEqual(keys);
 });
 

@@ -94,7 +94,7 @@ it('holds the due work through a restart and a backup, until resume', async () =
   const now = Date.now.bind(Date);
   const clock = vi.spyOn(Date, 'now').mockImplementation(() => now() + 400 * 86_400_000);
   onTestFinished(() => clock.mockRestore());
-  const output = await restore(file, folder, '--hold');
+  const output = await restore(file, folder);
   expect(output).toMatch(/task mail +2 +0/);
   expect(output).toMatch(/cron yearly +1 +0/);
 
@@ -123,7 +123,7 @@ it('holds the due work through a restart and a backup, until resume', async () =
   await expect.poll(() => third.mailed, patiently).toEqual(['y']);
 });
 
-it('holds by default with --at, and begins after the later entries of the source', async () => {
+it('holds the data of a folder, and begins after the later entries of the source', async () => {
   const [source, folder] = [newFolder(), newFolder()];
   const old = await start(source, {});
   await old.ann.note('a');
@@ -131,7 +131,7 @@ it('holds by default with --at, and begins after the later entries of the source
   await old.ann.note('b');
   const lost = Number((await old.text())?.revision);
   await old.node.stop();
-  expect(await restore(source, newFolder())).not.toContain(onHold);
+  expect(await restore(source, newFolder())).toContain(onHold);
   expect(await restore(source, newFolder(), '--at', at, '--no-hold')).not.toContain(onHold);
   const startPosition = vi.spyOn(positions, 'startPosition');
   onTestFinished(() => startPosition.mockRestore());
@@ -147,7 +147,27 @@ it('holds by default with --at, and begins after the later entries of the source
   expect(row?.revision).toBeGreaterThan(lost);
 });
 
-it('warns of pending work, and asks nothing, even at a terminal', async () => {
+it('holds the work of a recovered app until resume, and only once', async () => {
+  const folder = newFolder();
+  const old = await start(folder, {});
+  await old.ann.plan([{ afterMs: 3_600_000, key: 'x' }, 'mail', 'x']);
+  await old.node.stop();
+  const now = Date.now.bind(Date);
+  const clock = vi.spyOn(Date, 'now').mockImplementation(() => now() + 7_200_000);
+  onTestFinished(() => clock.mockRestore());
+  expect(await rxraft('recover', '--data', folder, '--cluster', 'copy', '--yes')).toContain(onHold);
+
+  const first = await start(folder);
+  expect(await first.ann.note('n')).toBe('n');
+  expect(await first.status()).toContain(onHold);
+  expect(first.mailed).toEqual([]);
+  await first.run('resume');
+  await expect.poll(() => first.mailed, patiently).toContain('x');
+  await first.node.stop();
+  expect(await (await start(folder)).status()).not.toContain(onHold);
+});
+
+it('lists the pending work, and asks nothing, even at a terminal', async () => {
   const file = await backupWithWork();
   const { isTTY } = process.stdout;
   const stdin = vi.spyOn(process, 'stdin', 'get');
@@ -157,7 +177,7 @@ it('warns of pending work, and asks nothing, even at a terminal', async () => {
   });
   process.stdout.isTTY = true;
   stdin.mockReturnValue(Object.assign(Readable.from([]), { isTTY: true }) as never);
-  expect(await restore(file, newFolder())).toMatch(/mail +0 +2[^]*runs as soon as you start/);
+  expect(await restore(file, newFolder())).toMatch(/mail +0 +2[^]*is on hold/);
 });
 
 it('refuses --hold for the backup of a reducer', async () => {

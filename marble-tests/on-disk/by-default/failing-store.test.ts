@@ -9,7 +9,7 @@ import { failEachReader } from './read-faults.js';
 /** The values that a watch has reported. */
 function mirrorOf(node: Node): Map<string, unknown> {
   const mirror = new Map<string, unknown>();
-  node.watch$({ prefix: '' }, { after: 0 }).subscribe({
+  node.watch$({ all: true }, { after: 0 }).subscribe({
     next: (event) => {
       if (event.type === 'current') mirror.clear();
       const pairs = 'values' in event ? event.values : 'changes' in event ? event.changes : [];
