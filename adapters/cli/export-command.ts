@@ -5,7 +5,7 @@ import { exportRecords } from './app/export.js';
 import { rawHelp } from './app/find-app.js';
 import { keyCommand } from './client-commands.js';
 import { writeExport } from './export-output.js';
-import { parsePrefix, UsageError } from './input.js';
+import { UsageError } from './input.js';
 import { toJson } from './json.js';
 import { addPastOptions, parseMoment } from './past/flags.js';
 import { isFileName, requireOutside } from './past/output-path.js';
@@ -53,7 +53,7 @@ const tooMany = 'too many arguments: give one file';
 export function addExportCommand(program: Command): void {
   addPastOptions(keyCommand(program, 'export', 'Write records or keys as JSON Lines.'))
     .argument('[file]', 'the file to write; - is standard output', '-')
-    .option('--prefix <text>', 'only the keys that begin with this', parsePrefix)
+    .option('--prefix <text>', 'only the keys that begin with this')
     .addOption(
       new Option('--tables <table,…>', 'of an app: only these tables, in this order')
         .argParser(parseTables)

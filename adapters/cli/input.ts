@@ -18,7 +18,9 @@ export class InputError extends Error {
 /** An unset variable of the shell must not select all keys. */
 export function parsePrefix(text: string): string {
   if (text !== '') return text;
-  throw new InvalidArgumentError('It is empty. For all keys, leave the prefix out.');
+  throw new InvalidArgumentError(
+    'It is empty. To read all keys, leave the prefix out. To delete them, use --all.',
+  );
 }
 
 /** The UTF-8 of a text, or the bytes of hexadecimal digits. Throws a UsageError. */

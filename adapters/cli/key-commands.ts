@@ -162,8 +162,6 @@ function conflictOf(request: Request): string {
 }
 
 async function deleteRange(flags: ChangeFlags): Promise<void> {
-  // An unset variable of the shell must not delete the whole store.
-  if (flags.prefix === '') throw new UsageError('the prefix is empty: use --all for all keys');
   const range = flags.all ? { all: flags.all } : { prefix: jsonKey(flags.prefix ?? '', flags) };
   if (await isApp(flags)) {
     throw new InputError('this is an app: delete one TABLE/KEY, or many in a command or migration');

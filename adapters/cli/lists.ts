@@ -1,6 +1,7 @@
 /** Accepts lists with commas, spaces or line breaks, and in repeated options. */
 import type { Command, Option } from 'commander';
 import { InvalidArgumentError } from 'commander';
+import { parsePrefix } from './input.js';
 
 /** Two of these lists may be of different clusters, as when a command overrides an alias. */
 const replacing = ['nodes', 'ports'];
@@ -31,6 +32,7 @@ export function refuseRepeats(command: Command): void {
   for (const option of command.options) {
     if (!['--prefix <text>', '--if <value>', '--file <path>'].includes(option.flags)) continue;
     option.argParser((text: string, previous: string | undefined): string => {
+      if (option.name() === 'prefix') parsePrefix(text);
       if (text === (previous ?? text)) return text;
       throw new InvalidArgumentError('Give this option only once.');
     });

@@ -8,7 +8,7 @@ import { watchRequest } from '../key-value/watch-request.js';
 import type { KeyChange } from '../store/index.js';
 import type { ClientFlags } from './client-commands.js';
 import { client, tlsOf } from './client-commands.js';
-import { InputError, UsageError, keyOf, parsePrefix } from './input.js';
+import { InputError, UsageError, keyOf } from './input.js';
 import { jsonBytes, toJson } from './json.js';
 import { announceWait, flushAndExit } from './output.js';
 import { stripControlChars, printable, printableWord } from '../codec/text.js';
@@ -36,7 +36,7 @@ function parseIndex(text: string): LogIndex {
 export function addWatchCommand(program: Command): void {
   client(program, 'watch', 'Print changes as they are committed, until Ctrl-C.')
     .argument('[key]', 'watch only this key (default: all keys)')
-    .option('--prefix <text>', 'watch all keys with this prefix', parsePrefix)
+    .option('--prefix <text>', 'watch all keys with this prefix')
     .option('--from <index>', 'start at this log index (default: now)', parseIndex)
     .option('--history <id>', 'the history of --from; give "" to have it printed')
     .option('--hex', 'the key or the prefix is given in hexadecimal')

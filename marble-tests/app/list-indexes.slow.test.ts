@@ -73,7 +73,9 @@ it('a selection has each record once, in a command and after it', async () => {
     const expected = places.sort().map((place) => place.slice(-1));
     if (isReversed) expected.reverse();
     const check = ({ cards }: ReadOnlyDatabase<typeof tables>) => {
-      const forwards = isExact ? cards.byTag('x', text) : cards.byTag('x').range({ prefix: text });
+      const forwards = isExact
+        ? cards.byTag('x', text)
+        : cards.byTag('x').range({ prefix: text, all: true });
       const found = isReversed ? forwards.reverse() : forwards;
       expect([found.keys(), found.count(), found.take(2).keys()]).toEqual([
         expected,

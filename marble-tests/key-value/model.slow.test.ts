@@ -79,8 +79,8 @@ it.each([seed, ...inCampaign(seed + 1, seed + 2)])(
     const anyValue = (): string => pick('x', 'xx', 'y'.repeat(1 + below(200)));
     const anyRange = () =>
       pick<KeyRange<string>>(
-        { prefix: anyKey() },
-        { start: anyKey(), end: anyKey() },
+        { prefix: anyKey(), all: true },
+        { start: anyKey(), end: anyKey(), all: true },
         { prefix: 'a', end: anyKey() },
       );
     const anyPut = () => ({
