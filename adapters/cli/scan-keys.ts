@@ -1,7 +1,7 @@
 /** Reads the keys of a running store at one revision. */
 import { Readable } from 'node:stream';
-import { map, timeout } from 'rxjs';
-import type { WebSocket } from 'ws';
+import { map, throwError, timeout } from 'rxjs';
+import { WebSocket } from 'ws';
 import { errorMessage } from '../errors.js';
 import { typedWith } from '../key-value/http/json.js';
 import type { Answer } from '../key-value/protocol.js';
@@ -52,7 +52,11 @@ function answersOf(address: string, flags: ClientFlags, prefix: JsonBytes): Asyn
   let socket: WebSocket | undefined;
   const dialer: Dialer = {
     ...plain,
-    open: (...given) => (socket = plain.open(...given) as WebSocket),
+    open: (...given) => {
+      const opened = plain.open(...given);
+      if (opened instanceof WebSocket) socket = opened;
+      return opened;
+    },
   };
   const connection = new SocketConnection(address, nodeProtocol(), dialer, {
     ...nodeTimeouts,
@@ -67,19 +71,20 @@ function answersOf(address: string, flags: ClientFlags, prefix: JsonBytes): Asyn
       done(error);
     },
   });
+  const late = (): Error => new Error(`${address}: no answer within ${flags.timeout} seconds`);
   const key = jsonBytes.encode(prefix);
   const request = toNodeRequest({ type: 'watch', key, isPrefix: true, from: 0, isScan: true });
   connection
     .answers(request)
     .pipe(
-      timeout({ first: flags.timeout * 1000 }),
+      timeout({ first: flags.timeout * 1000, with: () => throwError(late) }),
       map((answer) => toStoreAnswer(answer)),
     )
     .subscribe({
       next: (answer) => {
         if (!answers.push(answer)) socket?.pause();
       },
-      error: (error: Error) => answers.destroy(error),
+      error: (error: unknown) => answers.destroy(error as Error),
     });
   return answers;
 }

@@ -79,7 +79,10 @@ it('exports several pages of any bytes as they were imported', () => {
 
 it('exports one revision while transfers go on, also into a slow pipe', async () => {
   const [count, padding] = [6000, ' '.repeat(500)];
-  const put = (at: number, cents: number) => ({ put: `t/${at + 1000}`, value: cents + padding });
+  const put = (at: number, cents: number) => ({
+    put: `t/${at + 1000}`,
+    value: `${cents}${padding}`,
+  });
   for (let first = 0; first < count; first += 1000) {
     const operations = Array.from({ length: 1000 }, (_, at) => put(first + at, 0));
     await store.transaction({ operations });

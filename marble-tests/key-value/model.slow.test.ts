@@ -145,7 +145,9 @@ it.each([seed, ...inCampaign(seed + 1, seed + 2)])(
         if (isEqual) await written(key, value);
       },
       deleteRange: async (prefix) =>
-        expect(await store().deleteRange({ prefix })).toBe(model.run({ deleteRange: { prefix } })),
+        expect(await store().deleteRange({ prefix, all: true })).toBe(
+          model.run({ deleteRange: { prefix } }),
+        ),
       async list() {
         const [range, reverse, limit] = [pick({}, anyRange()), pick(true, false), pick(1, 3)];
         const rows: Row[] = [];
