@@ -48,7 +48,9 @@ export interface Place {
 
 export function linkTo({ plan, at, scene }: Place): string {
   const { seed, nodes, until, broken, steps } = plan;
-  const numbers = [seed, nodes, until, Math.round(at), scene].join('.');
+  // Events are exact to the microsecond. A decimal point would end the number.
+  const moment = Number.isInteger(at) ? at : `${Math.round(at * 1000)}e-3`;
+  const numbers = [seed, nodes, until, moment, scene].join('.');
   const rules = broken.map((rule) => ruleLetters[rule]).join('');
   const head = rules === '' ? numbers : `${numbers}.${rules}`;
   return `#${[version, head, ...steps.map(encode)].join(';')}`;

@@ -139,7 +139,7 @@ class NodeRecord {
     [this.at, this.term] = [at, term];
     this.onLine[event]?.(line, former);
     const { log, before: snapshotIndex, durableIndex } = this;
-    const view = { role, term, commitIndex, log, snapshotIndex, durableIndex };
+    const view = { role, term, commitIndex, log, snapshotIndex, durableIndex, config };
     this.show({ ...view, at, state: 'up', isVoter: isVoter(config, this.id) });
   }
 
@@ -176,7 +176,7 @@ class NodeRecord {
       this.tell(sentences[term === this.transferTerm ? 'takesOver' : 'candidate'](this.id, term));
     },
     becomeLeader: ({ term, config }) => {
-      this.tell(sentences.leader(this.id, term, [...this.votes], config.voters));
+      this.tell(sentences.leader(this.id, term, [...this.votes], config));
     },
     becomeFollower: ({ term, leader, config }, former) => {
       this.leader = leader ?? 'the leader';

@@ -6,6 +6,7 @@
  *     live        server/dashboard/page/timeline.ts   ┘
  */
 import type { Role } from '../../lib/action.js';
+import type { ClusterConfig } from '../../lib/cluster-config.js';
 import type { MessageSummary } from './message-kinds.js';
 
 export interface History<View extends NodeView = NodeView> {
@@ -47,6 +48,8 @@ export interface NodeView {
   readonly log: readonly LogCell[];
   /** The state machine of a simulated node, by key. The newest write is last. */
   readonly values?: ReadonlyMap<string, string>;
+  /** The latest members in its log. */
+  readonly config: ClusterConfig;
   readonly isVoter: boolean;
 }
 

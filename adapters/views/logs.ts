@@ -1,8 +1,11 @@
 /** The view "Logs": the log of each node, and the copies of each entry. */
 import type { TemplateResult } from 'lit/html.js';
 import { html } from 'lit/html.js';
+import { isVoter } from '../../lib/cluster-config.js';
+import { hasQuorum } from '../../lib/quorum.js';
 import type { History, LogCell, NodeAt, NodeView } from './history.js';
 import { lastIndexOf, nodesAt, termClass } from './history.js';
+import { newestConfig } from './majorities.js';
 
 /**
  * Shows the newest entries. `countsCopies` needs the logs of exactly one moment, which live nodes
@@ -100,18 +103,20 @@ function cellView(view: NodeView, index: number): TemplateResult {
 
 /** On how many disks each entry with this index is. */
 function copiesView(rows: readonly NodeAt[], index: number): TemplateResult {
-  const voters = rows.filter(({ view }) => view.isVoter);
-  const terms = voters.flatMap(({ view }) => {
-    if (index > view.durableIndex) return [];
+  const config = newestConfig(rows);
+  const voters = rows.filter(({ id }) => isVoter(config, id));
+  const terms = new Map<string, number | null>();
+  for (const { id, view } of voters) {
     // A snapshot has only committed entries, which are equal everywhere.
-    return index <= view.snapshotIndex ? [null] : [entryAt(view, index)?.term ?? null];
-  });
-  const known = [...new Set(terms.filter((term) => term !== null))].sort((a, b) => b - a);
+    if (index <= view.durableIndex) terms.set(id, entryAt(view, index)?.term ?? null);
+  }
+  const known = [...new Set(terms.values())].filter((term) => term !== null).sort((a, b) => b - a);
   return html`<td>
-    ${(known.length === 0 && terms.length > 0 ? [0] : known).map((term, place) => {
-      const copies = terms.filter((each) => each === term || (each === null && place === 0)).length;
-      const isMajority = 2 * copies > voters.length;
-      const classes = `${termClass(term)} ${isMajority ? 'majority' : ''}`;
+    ${(known.length === 0 && terms.size > 0 ? [0] : known).map((term, place) => {
+      const hasCopy = (id: string): boolean =>
+        terms.get(id) === term || (terms.get(id) === null && place === 0);
+      const copies = voters.filter(({ id }) => hasCopy(id)).length;
+      const classes = `${termClass(term)} ${hasQuorum(config, hasCopy) ? 'majority' : ''}`;
       return html`<span class=${classes}>${copies} of ${voters.length}</span>`;
     })}
   </td>`;

@@ -82,7 +82,7 @@ export abstract class Player {
 
   /** Handles the keys that work anywhere on the page. */
   onKey(event: KeyboardEvent): void {
-    const isTyping = (event.target as HTMLElement).matches('input, select, dialog *');
+    const isTyping = (event.target as HTMLElement).matches('input, textarea, select, dialog *');
     if (isTyping || event.ctrlKey || event.metaKey || event.altKey) return;
     if (event.key === 'ArrowRight') this.step(1);
     else if (event.key === 'ArrowLeft') this.step(-1);

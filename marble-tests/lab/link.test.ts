@@ -1,6 +1,6 @@
 /** A run as a link. */
 import { describe, expect, it } from 'vitest';
-import { planOf, read, write } from '../../adapters/lab/lab.js';
+import { lab, planOf, read, write } from '../../adapters/lab/lab.js';
 import { linkTo, placeOf } from '../../adapters/lab/link.js';
 import { scenes } from '../../adapters/lab/scenes.js';
 
@@ -25,6 +25,13 @@ describe('a link', () => {
     const link = linkTo({ plan, at: 0, scene: 0 });
     expect(link).toBe('#1;1.3.9.0.0;1w1:a%3B%3A=%27;2r2:y');
     expect(placeOf(link)?.plan).toEqual(plan);
+  });
+
+  it('has the exact moment of each event', () => {
+    const { plan, events } = lab({ seed: 1, nodes: 3, until: 900 }, { 400: write('n1', 'x', 1) });
+    const moments = events.map(({ at }) => at);
+    expect(moments.filter((at) => !Number.isInteger(at))).not.toEqual([]);
+    expect(moments.map((at) => placeOf(linkTo({ plan, at, scene: 0 }))?.at)).toEqual(moments);
   });
 
   it('opens if the first version has made it', () => {

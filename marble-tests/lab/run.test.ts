@@ -149,8 +149,11 @@ it('shows a log without the entries that its own snapshot has replaced', () => {
 });
 
 it.each<readonly [sentence: string, steps: LabSteps]>([
-  ['n3 leads term 2, with 2 of 3 votes', { 400: add('n4'), 510: kill('n2') }],
-  ['x = 1 is on 3 of 3 disks', { 400: [slowDisk('n2', 60), add('n4')], 491: write('n2', 'x', 1) }],
+  ['n3 leads term 2, with 2 of 3 votes', { 400: add('n4'), 480: kill('n2') }],
+  [
+    'x = 1 is on 3 of 3 disks',
+    { 400: [slowDisk('n1', 150), slowDisk('n3', 150), write('n2', 'x', 1), add('n4')] },
+  ],
 ])('does not count a node that is still joining: %s', (sentence, steps) => {
   const { events, views } = lab({ seed: 5, nodes: 3, until: 1000 }, steps);
   const event = events.find(({ text }) => text.includes(sentence)) ?? expect.fail(sentence);

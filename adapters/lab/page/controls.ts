@@ -3,6 +3,7 @@ import { live } from 'lit/directives/live.js';
 import type { TemplateResult } from 'lit/html.js';
 import { html } from 'lit/html.js';
 import { leadersAt } from '../../views/history.js';
+import { keyedList } from '../../views/keyed-list.js';
 import { read } from '../lab.js';
 import type { Operation } from '../run/plan.js';
 import { keyPattern, limits, nodesOf } from '../run/plan.js';
@@ -17,15 +18,16 @@ const simple =
   (type: Operation['type'], value = '') =>
   (on: string): Operation => ({ type, on, value });
 
+const cutOff: Choice = {
+  label: 'Cut off',
+  operation: (on, nodes) => {
+    const others = nodes.filter((id) => id !== on).join(' ');
+    return { type: 'cut', on: `${on} | ${others}`, value: '' };
+  },
+};
+
 /** All but requests, cutting links, and killing and starting nodes, which have their own places. */
 const nodeChoices: readonly Choice[] = [
-  {
-    label: 'Cut off',
-    operation: (on, nodes) => {
-      const others = nodes.filter((id) => id !== on).join(' ');
-      return { type: 'cut', on: `${on} | ${others}`, value: '' };
-    },
-  },
   { label: 'Hand the lead over to', operation: simple('transfer') },
   { label: 'Pause', operation: simple('pause') },
   { label: 'Resume', operation: simple('resume') },
@@ -39,12 +41,12 @@ const nodeChoices: readonly Choice[] = [
 export function controls(model: Model): TemplateResult {
   const { run } = model;
   const next = String(run.requests.filter(({ type }) => type === 'write').length + 1);
-  const keys = new Set(['x', ...run.requests.map(({ key }) => key)]);
+  const keys = new Set(['x', ...run.requests.map(({ key }) => key).sort()]);
   const reads = [...keys].map((key): Choice => ({
     label: `Read ${key} from`,
     operation: (on) => read(on, key),
   }));
-  const choices = [...reads, ...nodeChoices];
+  const choices = [...reads, ...(run.nodes.length > 1 ? [cutOff] : []), ...nodeChoices];
   const write = (event: SubmitEvent): void => {
     event.preventDefault();
     const value = fieldOf(event, 'value').trim();
@@ -53,7 +55,7 @@ export function controls(model: Model): TemplateResult {
   };
   const choose = (event: SubmitEvent): void => {
     event.preventDefault();
-    const choice = choices[Number(fieldOf(event, 'choice'))];
+    const choice = choices.find(({ label }) => label === fieldOf(event, 'choice'));
     if (choice !== undefined) model.add(choice.operation(fieldOf(event, 'node'), run.nodes));
   };
   const heal = (): void => model.add({ type: 'heal', on: '', value: '' });
@@ -89,15 +91,20 @@ export function controls(model: Model): TemplateResult {
     </form>
     <form @submit=${choose}>
       <select name="choice" aria-label="What to do">
-        ${choices.map(({ label }, at) => html`<option value=${at}>${label}</option>`)}
+        ${optionsView(choices.map(({ label }) => label))}
       </select>
       <select name="node" aria-label="To which node">
-        ${run.nodes.map((id) => html`<option>${id}</option>`)}
+        ${optionsView(run.nodes)}
       </select>
       <button>Do it</button>
     </form>
     ${sizeView(model)}
   </div>`;
+}
+
+/** Each text keeps its element, so the choice stays when others are inserted before it. */
+function optionsView(texts: readonly string[]): unknown {
+  return keyedList(texts, String, (text) => html`<option>${text}</option>`);
 }
 
 const nodeCounts = Array.from({ length: limits.nodes }, (_, at) => at + 1);

@@ -24,6 +24,7 @@ const share = sharing(model, search);
 let isDue = false;
 let lastFrame = 0;
 let addressTimer = 0;
+let drawnRun = model.run;
 
 /** Draws once before the next frame, however many changes there are. */
 function update(): void {
@@ -65,9 +66,21 @@ function draw(): void {
   render(content, host);
   // When pills change their order, their elements move and lose the focus. Restore it.
   if (isPillFocused) host.querySelector<SVGElement>('.pill.selected')?.focus();
-  // Browsers limit how often the address may change.
+  updateAddress();
+}
+
+/**
+ * Writes a change of the run at once. Browsers limit how often the address may change, so a moving
+ * pill or moment is written when it comes to rest.
+ */
+function updateAddress(): void {
+  const isChanged = model.run !== drawnRun;
+  drawnRun = model.run;
+  if (model.isPlaying && !isChanged) return;
+  const write = (): void => history.replaceState(null, '', model.link);
   clearTimeout(addressTimer);
-  addressTimer = setTimeout(() => history.replaceState(null, '', model.link), 200);
+  addressTimer = setTimeout(write, 200);
+  if (isChanged && model.selected === null) write();
 }
 
 /** Opens the recording in a link. */

@@ -5,7 +5,7 @@ import { incidentAround, isBusy, isIncident } from '../incident.js';
 import { linkTo, placeOf } from '../link.js';
 import type { Run, SentMessage } from '../run/history.js';
 import type { Operation, Plan, Step } from '../run/plan.js';
-import { limits, withoutInvalidSteps, withSteps } from '../run/plan.js';
+import { limits, planFault, withoutInvalidSteps, withSteps } from '../run/plan.js';
 import { run } from '../run/run.js';
 import type { RecordedFiles } from '../../trace/excerpt.js';
 import { textOfMessage } from '../../trace/turn-text.js';
@@ -174,12 +174,14 @@ export class Model extends Player {
   /** Does something at the moment that is shown. */
   add(operation: Operation): void {
     const { plan } = this;
-    if (plan.steps.length >= limits.steps) return;
     this.at = Math.ceil(this.at);
     const step = { at: this.at, ...operation };
     const until = Math.min(limits.untilMs, Math.max(plan.until, step.at + consequencesMs));
+    const next = withSteps({ ...plan, until }, [...plan.steps, step]);
+    const fault = planFault(next);
+    if (fault !== null) return this.tell(`This step is not possible: ${fault}.`);
     this.selected = null;
-    this.change(withSteps({ ...plan, until }, [...plan.steps, step]));
+    this.change(next);
   }
 
   /** Moves or changes a step. Null removes it, and the steps of a node that it has added. */

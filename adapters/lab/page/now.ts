@@ -1,8 +1,10 @@
 /** The cluster at the moment that is shown: who leads, the ring, and what clients were told. */
 import type { TemplateResult } from 'lit/html.js';
 import { html, nothing } from 'lit/html.js';
-import type { NodeAt } from '../../views/history.js';
+import { isJointConsensus } from '../../../lib/cluster-config.js';
+import { hasQuorum } from '../../../lib/quorum.js';
 import { leadersAt, nodesAt } from '../../views/history.js';
+import { formatShare, newestConfig } from '../../views/majorities.js';
 import type { RingControls } from '../../views/ring.js';
 import { ringView } from '../../views/ring.js';
 import { keyedList } from '../../views/keyed-list.js';
@@ -31,32 +33,35 @@ export function nowView(model: Model): TemplateResult {
 
 /** Who leads, and whether a majority is with it. */
 function headline(run: Run, at: number, cut: ReadonlySet<string>): TemplateResult {
-  const voters = nodesAt(run, at).filter(({ view }) => view.isVoter);
-  const majority = run.plan.broken.includes('majority') ? 1 : (voters.length >> 1) + 1;
-  const isUp = ({ view }: NodeAt): boolean => view.state === 'up';
+  const nodes = nodesAt(run, at);
+  const running = nodes.filter(({ view }) => view.state === 'up');
+  const isUp = (id: string): boolean => running.some((each) => each.id === id);
+  const needsMajority = !run.plan.broken.includes('majority');
   const leaders = leadersAt(run, at);
   if (leaders.length === 0 && run.recordedAt !== null) {
     return html`<b>No leader</b> in these files at this moment`;
   }
   if (leaders.length === 0) {
-    const running = voters.filter(isUp).length;
-    return running < majority
-      ? html`<b>No majority</b>: only ${running} of ${voters.length} nodes run, and ${majority} are
-          needed to elect a leader`
+    const config = newestConfig(running.length > 0 ? running : nodes);
+    const needed = isJointConsensus(config)
+      ? 'a majority of each is'
+      : `${(config.voters.length >> 1) + 1} are`;
+    return needsMajority && !running.some(({ view }) => hasQuorum(view.config, isUp))
+      ? html`<b>No majority</b>: only ${formatShare(config, isUp)} nodes run, and ${needed} needed
+          to elect a leader`
       : html`<b>No leader</b>: nothing can be written until one is elected`;
   }
   return html`${leaders.map(({ id, view }, number) => {
-    const reached = voters.filter(
-      (each) => isUp(each) && (each.id === id || !cut.has(linkOf(id, each.id))),
-    ).length;
-    const isAble = reached >= majority;
+    const isReached = (each: string): boolean => isUp(each) && !cut.has(linkOf(id, each));
+    const reached = formatShare(view.config, isReached);
+    const isAble = !needsMajority || hasQuorum(view.config, isReached);
     return html`${number > 0 ? '. ' : ''}<b>${id}</b> leads term
       ${view.term}${
         run.recordedAt !== null
           ? nothing
           : isAble
-            ? html` and reaches ${reached} of ${voters.length} nodes`
-            : html`, but reaches only ${reached} of ${voters.length} nodes: it can’t commit`
+            ? html` and reaches ${reached} nodes`
+            : html`, but reaches only ${reached} nodes: it can’t commit`
       }`;
   })}`;
 }

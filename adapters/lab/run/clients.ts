@@ -88,9 +88,9 @@ export class Clients {
     for (const [id, { request, position }] of this.pending) {
       if (request.node !== node.id || position?.index !== index || position.term !== term) continue;
       this.end(id, 'done');
-      const { voters } = node.core.config;
-      const holders = voters.filter((each) => this.world.nodes.get(each)?.hasOnDisk(position));
-      this.world.tell(node, sentences.committed(commandOf(request), holders, voters.length));
+      const isHolder = (each: string): boolean =>
+        this.world.nodes.get(each)?.hasOnDisk(position) === true;
+      this.world.tell(node, sentences.committed(commandOf(request), isHolder, node.core.config));
       this.world.checks.onConfirmed({ ...request, index, term });
     }
   }

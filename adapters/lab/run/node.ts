@@ -53,6 +53,7 @@ export class LabNode {
   core: Node<string, string> | null = null;
   diskMs = 0;
   isPaused = false;
+  isSavingSnapshot = false;
   readonly stateMachine: LabStateMachine;
   private appliedIndex = 0;
   /** The entry that has removed this node. A removed follower gets only a notice of it. */
@@ -72,6 +73,11 @@ export class LabNode {
 
   get isUp(): boolean {
     return this.core !== null;
+  }
+
+  /** It has applied entries that its snapshot lacks. */
+  get hasNewState(): boolean {
+    return this.appliedIndex > (this.disk.recovered.snapshot?.position.index ?? 0);
   }
 
   start(): void {
@@ -94,6 +100,7 @@ export class LabNode {
     this.core = null;
     this.timer = null;
     this.isPaused = false;
+    this.isSavingSnapshot = false;
     this.backlog = [];
     this.diskFreeAt = 0;
     this.record(false);
@@ -197,9 +204,11 @@ export class LabNode {
     const { core } = this;
     const writeMs = this.diskMs > 0 ? this.diskMs : 2 + 3 * random('disk', action.sequence);
     this.diskFreeAt = Math.max(this.diskFreeAt, time.now) + writeMs;
+    if (action.snapshot !== null) this.isSavingSnapshot = true;
     time.after(this.diskFreeAt - time.now, () => {
       if (core === null || this.core !== core) return;
       this.disk.write(action);
+      if (action.snapshot !== null) this.isSavingSnapshot = false;
       this.handle({ type: 'persisted', sequence: action.sequence });
     });
   }
@@ -286,6 +295,7 @@ export class LabNode {
       log,
       values,
       snapshotIndex: snapshotPosition.index,
+      config: core.config,
       isVoter: isVoter(core.config, this.id) && lastPosition.index >= this.removalIndex,
     };
     this.views.push(view);

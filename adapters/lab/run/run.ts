@@ -3,7 +3,7 @@
  * time. Nothing in it depends on the clock or the machine, so a link or a test repeats it exactly.
  */
 import type { ClusterConfig, NodeId } from '../../../lib/index.js';
-import { isVoter } from '../../../lib/index.js';
+import { isVoter, noCluster } from '../../../lib/cluster-config.js';
 import { Random } from '../../testing/simulation/faults.js';
 import { VirtualTime } from '../../testing/simulation/node-time.js';
 import { sentBetween } from '../../views/history.js';
@@ -22,11 +22,15 @@ import type { Sentence } from './sentences.js';
 import { sentences } from './sentences.js';
 import type { KeyReducer } from './state-machine.js';
 import { LabStateMachine, lastValue } from './state-machine.js';
+import { describeStep } from './step-sentences.js';
 import type { World } from './world.js';
 
 type RoleChange = Extract<LabAction, { type: 'roleChanged' }>;
 
 const streams = { message: 1, timeout: 2, disk: 3 } as const;
+
+/** Changes of the members have the number 0, and clients those above. */
+const transferProposal = -1;
 
 export function run(plan: Plan, reducer?: KeyReducer): Run {
   return withCauses(new Cluster(plan, reducer).run());
@@ -114,7 +118,8 @@ class Cluster implements World {
 
   private carryOut(step: Step): void {
     const node = this.nodes.get(step.on);
-    this.tell(node ?? null, sentences.operation(step));
+    const situation = { node, leader: leaderOf(this), cut: this.network.cut };
+    this.tell(node ?? null, describeStep(step, situation));
     if (node !== undefined) this.effects[step.type]?.(node, step);
     cutOrHeal(this.network.cut, step);
   }
@@ -132,8 +137,9 @@ class Cluster implements World {
     timeOut: (node) => node.timeOut(),
     snapshot: (node) => node.takeSnapshot(),
     transfer: (node) => {
-      const input = { type: 'transferLeadership', proposal: 0, target: node.id } as const;
-      leaderOf(this)?.handle(input);
+      const leader = leaderOf(this);
+      if (leader === node) return;
+      leader?.handle({ type: 'transferLeadership', proposal: transferProposal, target: node.id });
     },
     remove: (node) => changeMembers(this, node.id, false),
     add: (node) => {
@@ -177,7 +183,9 @@ class Cluster implements World {
         clients.onAccepted(action.proposal, action.firstPosition);
         return;
       case 'rejected':
-        clients.onRefused(node, action.proposal, action.leaderId);
+        if (action.proposal === transferProposal) {
+          this.tell(node, sentences.notTransferred(node.id, action.reason));
+        } else clients.onRefused(node, action.proposal, action.leaderId);
         return;
       case 'readReady':
         clients.onRead(node, action.reads, action.index);
@@ -206,8 +214,8 @@ class Cluster implements World {
       this.tell(node, sentences[isTold ? 'takesOver' : 'candidate'](id, currentTerm));
     }
     if (role === 'leader') {
-      const voters = node.core?.config.voters ?? [];
-      this.tell(node, sentences.leader(id, currentTerm, this.votersFor(id, currentTerm), voters));
+      const config = node.core?.config ?? noCluster;
+      this.tell(node, sentences.leader(id, currentTerm, this.votersFor(id, currentTerm), config));
       this.checks.onLeader(id, currentTerm, (index) => node.termAt(index));
     } else if (before?.role === 'leader' && before.state !== 'down') {
       const isNewer = currentTerm > before.term;

@@ -1,7 +1,9 @@
 /** What happens, in sentences, each with the section of the Raft paper that says so. */
+import type { ClusterConfig, Refusal } from '../../../lib/index.js';
+import { isJointConsensus, isVoter } from '../../../lib/index.js';
+import { hasQuorum } from '../../../lib/quorum.js';
 import type { Mark, RunEvent } from '../../views/history.js';
-import type { Operation, StepType } from './plan.js';
-import { groupsOf } from './plan.js';
+import { formatShare } from '../../views/majorities.js';
 
 export type Sentence = Pick<RunEvent, 'mark' | 'text' | 'section'>;
 
@@ -11,39 +13,14 @@ const sentence = (mark: Mark, text: string, section: string | null = null): Sent
   section,
 });
 
-/** The steps of a plan. They name no actor: a scene or a link can have made them. */
-const operations: { readonly [T in StepType]: (operation: Operation) => string } = {
-  write: ({ on, key, value }) => `A client asks ${on} to write ${key} = ${value}.`,
-  read: ({ on, key }) => `A client asks ${on} for ${key}.`,
-  kill: ({ on }) => `${on} is killed. It keeps its disk, and loses its memory.`,
-  start: ({ on }) => `${on} starts again, with what is on its disk.`,
-  pause: ({ on }) => `${on} is paused. It keeps its memory, and does nothing.`,
-  resume: ({ on }) => `${on} goes on, from where it was.`,
-  cut: ({ on }) => `The network is cut: ${sides(on, 'can’t reach')}.`,
-  heal: ({ on }) => `The network is healed${on === '' ? '' : `: ${sides(on, 'can reach')}`}.`,
-  slowDisk: ({ on, value }) =>
-    value === '0'
-      ? `The disk of ${on} is fast again.`
-      : `Each write to the disk of ${on} takes ${value} ms.`,
-  timeOut: ({ on }) => `The election timer of ${on} runs out early.`,
-  transfer: ({ on }) => `The leader is asked to hand over to ${on}.`,
-  add: ({ on }) => `A new node, ${on}, starts. The leader is asked to add it.`,
-  remove: ({ on }) => `The leader is asked to remove ${on} from the cluster.`,
-  snapshot: ({ on }) =>
-    `${on} takes a snapshot: it stores its values, and deletes the entries before.`,
+const transferFailures: Partial<Record<Refusal, string>> = {
+  noTarget: 'only another node that stays a voter can take over',
+  transferring: 'another handover is under way',
+  transferTimedOut: 'no node has taken over in time',
 };
 
-/** `n2 and n4 can’t reach n1, n3 and n5`. */
-function sides(on: string, verb: string): string {
-  const groups = groupsOf(on);
-  return groups
-    .slice(0, -1)
-    .map((group, at) => `${listed(group)} ${verb} ${listed(groups.slice(at + 1).flat())}`)
-    .join('; ');
-}
-
 export const sentences = {
-  operation: (step: Operation) => sentence('you', operations[step.type](step)),
+  step: (text: string) => sentence('you', text),
 
   candidate: (id: string, term: number) =>
     sentence(
@@ -58,12 +35,19 @@ export const sentences = {
       `${id} is told to take over. It asks all for their votes in term ${term}.`,
       'thesis §3.10',
     ),
-  leader: (id: string, term: number, granted: readonly string[], voters: readonly string[]) => {
-    const votes = granted.filter((each) => voters.includes(each));
+  notTransferred: (id: string, reason: Refusal) =>
+    sentence(
+      'client',
+      `The handover by ${id} fails: ${transferFailures[reason] ?? 'it does not lead any more'}.`,
+      'thesis §3.10',
+    ),
+  leader: (id: string, term: number, granted: readonly string[], config: ClusterConfig) => {
+    const votes = granted.filter((each) => isVoter(config, each));
+    const share = formatShare(config, (each) => votes.includes(each));
     return sentence(
       'leader',
-      `${id} leads term ${term}, with ${votes.length} of ${voters.length} votes: ${listed(votes)}.`,
-      '§5.2',
+      `${id} leads term ${term}, with ${share} votes: ${listed(votes)}.`,
+      isJointConsensus(config) ? '§6' : '§5.2',
     );
   },
   newerTerm: (id: string, term: number) =>
@@ -78,12 +62,12 @@ export const sentences = {
   removed: (id: string) =>
     sentence('follower', `${id} is no member any more, and stops leading.`, '§6'),
 
-  committed: (write: string, holders: readonly string[], voters: number) =>
+  committed: (write: string, isHolder: (id: string) => boolean, config: ClusterConfig) =>
     sentence(
       'committed',
-      `${write} is on ${holders.length} of ${voters} disks, ` +
-        (2 * holders.length > voters
-          ? 'and a majority is enough: '
+      `${write} is on ${formatShare(config, isHolder)} disks, ` +
+        (hasQuorum(config, isHolder)
+          ? `and a majority${isJointConsensus(config) ? ' of each' : ''} is enough: `
           : 'which is no majority, but ') +
         'it is committed, and the client is told.',
       '§5.3',

@@ -3,10 +3,10 @@
  * the offset of that clock from the fastest frame of the node, so two nodes can be off against each
  * other by the latency of a frame. A message without a report of its arrival counts as lost.
  */
-import { isVoter } from '../../../../lib/cluster-config.js';
+import { isVoter, noCluster } from '../../../../lib/cluster-config.js';
 import type { NodeId } from '../../../../lib/position.js';
 import type { History, LogCell, NodeView, RunEvent, Transmission } from '../../../views/history.js';
-import { leadersAt, nodesAt } from '../../../views/history.js';
+import { latest, leadersAt, nodesAt } from '../../../views/history.js';
 import type { DashboardEvent, MessagesSeen, StatusFrame } from '../protocol.js';
 
 export interface LiveView extends NodeView {
@@ -42,12 +42,16 @@ const maxReceipts = 200;
 /** The reports of a sender and a receiver are at most this far apart. */
 const maxDelayMs = 3000;
 
+/** A node reports a peer as active for almost this long after the last message of that peer. */
+const activeMs = 1000;
+
 const unknownNode: LiveView = {
   at: -Infinity,
   state: 'silent',
   role: 'follower',
   term: 0,
   isVoter: true,
+  config: noCluster,
   status: null,
   commitIndex: 0,
   durableIndex: 0,
@@ -105,6 +109,7 @@ export class Timeline {
       term,
       commitIndex,
       log,
+      config,
       isVoter: isVoter(config, id),
       durableIndex: last.index,
       snapshotIndex: last.index - log.length,
@@ -210,6 +215,17 @@ export function clusterAt(run: History<LiveView>, at: number): History<LiveView>
     return [id, [isFollowing && id !== leader.id ? followerView(id, view, leader.view) : view]];
   });
   return { ...run, views: new Map(views) };
+}
+
+/**
+ * The peers that a view shows to be running. If the page has just lost a peer, the messages that
+ * the view counts may be older than that loss.
+ */
+export function activePeersAt(run: History<LiveView>, at: number, view: LiveView): NodeId[] {
+  return (view.status?.activePeers ?? []).filter((id) => {
+    const peer = latest(run.views.get(id) ?? [], at);
+    return peer?.state !== 'silent' || view.at - peer.at > activeMs;
+  });
 }
 
 function followerView(id: NodeId, own: LiveView, leader: LiveView): LiveView {
