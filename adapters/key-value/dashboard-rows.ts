@@ -54,14 +54,20 @@ export function readableRanges(prefix: string, { prefixes }: Identity): Range[] 
 
 function rowOf({ key, value, revision, expiresAt }: StoredEntry): string[] {
   const seconds = Math.max(0, Math.ceil((expiresAt - Date.now()) / 1000));
-  return [cellOf(key), cellOf(value), String(revision), expiresAt === 0 ? '' : `${seconds} s`];
+  return [
+    formatBytes(key),
+    formatBytes(value),
+    String(revision),
+    expiresAt === 0 ? '' : `${seconds} s`,
+  ];
 }
 
-function cellOf(bytes: Uint8Array): string {
-  const shown = bytes.subarray(0, maxCellBytes);
+/** The start of a key or value: its text, or hexadecimal digits if it is not UTF-8. */
+export function formatBytes(bytes: Uint8Array, maxBytes: number = maxCellBytes): string {
+  const shown = bytes.subarray(0, maxBytes);
   // `stream` drops a character that is cut in two.
   const text = isUtf8(bytes)
-    ? new TextDecoder().decode(shown, { stream: true })
+    ? new TextDecoder('utf-8', { ignoreBOM: true }).decode(shown, { stream: true })
     : `0x${Buffer.from(shown).toString('hex')}`;
   return shown.length === bytes.length ? text : `${text}… (${bytes.length} bytes)`;
 }

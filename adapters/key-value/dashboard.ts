@@ -3,7 +3,7 @@ import { textCodec } from '../codec/values.js';
 import { NotApplied } from '../errors.js';
 import type { Identity } from '../rpc/identity.js';
 import type { PageAnswer, PageRequest } from '../server/dashboard/requests.js';
-import { listKeys } from './dashboard-rows.js';
+import { formatBytes, listKeys } from './dashboard-rows.js';
 import { bytesOf } from './input.js';
 import type { Answer, Request } from './protocol.js';
 
@@ -47,12 +47,8 @@ async function answerForm(
     case 'done':
     case 'missing':
       return { outcome: answer.type, text: '' };
-    case 'value': {
-      const { length } = answer.value;
-      const text = new TextDecoder().decode(answer.value.subarray(0, maxShownBytes));
-      const isWhole = length <= maxShownBytes;
-      return { outcome: 'value', text: isWhole ? text : `${text}… (${length} bytes)` };
-    }
+    case 'value':
+      return { outcome: 'value', text: formatBytes(answer.value, maxShownBytes) };
     case 'refused':
     case 'unknown':
       return { outcome: answer.type, text: answer.text };

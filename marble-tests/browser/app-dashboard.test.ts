@@ -87,6 +87,17 @@ it('pages and searches a table, and shows markup as text', async () => {
   await press('" new\\u202e"');
   await press('Delete');
   await expect.poll(keys).toEqual([]);
+
+  const text = ' two  spaces\nand a line';
+  await press('New record');
+  await page.getByLabel('Key', { exact: true }).fill('a  b\nc');
+  await page.getByLabel('JSON').fill(JSON.stringify({ text, list: ['a  b'] }));
+  await press('Save');
+  await expect.poll(keys).toHaveLength(1);
+  expect(await page.locator('.app td').allInnerTexts()).toEqual([text, '["a  b"]']);
+  await page.locator('.row-key').click();
+  expect(await page.locator('dialog[open] h2').innerText()).toBe('others / "a  b\\nc"');
+  expect(JSON.parse(await page.getByLabel('JSON').inputValue())).toMatchObject({ text });
 });
 
 it('keeps an edit through refreshes, an error of the schema and a concurrent change', async () => {

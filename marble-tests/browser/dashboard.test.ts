@@ -117,6 +117,32 @@ describe('the dashboard', () => {
     await waitForText(answers.first(), /key not found/);
   });
 
+  it('stores and shows a pasted key and value as they are', async () => {
+    const page = await open(address, { permissions: ['clipboard-read', 'clipboard-write'] });
+    await leaderOf(page);
+    const [key, value] = ['a  poem\nof mine', '  roses   are\n\tred <b>\nviolets'];
+    for (const [name, text] of Object.entries({ Key: key, Value: value })) {
+      await page.evaluate(`navigator.clipboard.writeText(${JSON.stringify(text)})`);
+      await page.getByRole('textbox', { name }).clear();
+      await page.keyboard.press('ControlOrMeta+v');
+    }
+    await putDone(page);
+    expect((await cluster.client(['get', key])).stdout.toString()).toBe(value);
+    const newest = page.locator('.answers li').first();
+    expect(await newest.innerText()).toContain(`put ${key} ${value}`);
+    expect(await page.locator('.story .ownWrite').innerText()).toContain(key);
+    await page.getByRole('button', { name: 'Get' }).click();
+    await expect.poll(() => newest.innerText()).toContain(`“${value}”`);
+    const cells = page.locator('.data tr', { hasText: 'poem' }).locator('td');
+    await cells.first().waitFor();
+    expect((await cells.allInnerTexts()).slice(0, 2)).toEqual([key, value]);
+
+    const field = page.getByRole('textbox', { name: 'Value' });
+    await field.fill('ac');
+    for (const each of ['ArrowLeft', 'b', 'Shift+Enter', 'Enter']) await field.press(each);
+    await expect.poll(() => newest.innerText()).toContain(`put ${key} ab\nc `);
+  });
+
   it('stores a long value whole, or refuses it', async () => {
     const page = await open();
     await leaderOf(page);
@@ -156,6 +182,33 @@ describe('the dashboard', () => {
     await waitForText(rowOf(page, first), /follower/);
   });
 
+  it('claims no working cluster and no write after the loss of a majority', async () => {
+    const page = await open();
+    await leaderOf(page);
+    const { leader, followers } = await cluster.live();
+    const lost = [followers[0]?.id ?? '', leader.id];
+    const press = (name: string): Promise<void> => page.getByRole('button', { name }).click();
+    await press(`Kill ${lost[0]}`);
+    await waitForText(headline(page), /does not answer: start it/);
+    await page.evaluate(`window.headlines = [];
+      new MutationObserver(() => headlines.push(headline.textContent))
+        .observe(headline, { subtree: true, childList: true, characterData: true })`);
+    try {
+      await press(`Kill ${leader.id}`);
+      await waitForText(headline(page), /No quorum/);
+      await press('Put');
+      await waitForText(page.locator('.answers li'), /not done|unknown whether it was done/);
+      expect.soft(await page.locator('.story').innerText()).not.toContain('You put');
+      const headlines = await page.evaluate<string[]>('headlines');
+      const alone = headlines.filter((text) => text.includes('1 of 3 nodes respond'));
+      expect(alone).not.toEqual([]);
+      expect(alone.filter((text) => !text.includes('No quorum'))).toEqual([]);
+    } finally {
+      for (const id of lost) await press(`Start ${id}`);
+      await leaderOf(page);
+    }
+  });
+
   it('freezes and thaws a node', async () => {
     const page = await open();
     const first = await leaderOf(page);
@@ -163,6 +216,7 @@ describe('the dashboard', () => {
       .getByRole('button', { name: `Freeze ${first}` })
       .click();
     await waitForText(rowOf(page, first), /frozen/);
+    expect(await headline(page).textContent()).not.toContain('Healthy');
     await page.locator(`.row.leader:not([data-node="${first}"])`).waitFor();
     await rowOf(page, first)
       .getByRole('button', { name: `Thaw ${first}` })
@@ -326,7 +380,7 @@ describe('the layout', () => {
     // An election would add buttons.
     await page.getByRole('button', { name: 'Pause' }).click();
     const all = await page.evaluate<string[]>(
-      '[...document.querySelectorAll("button:enabled, input, a, [tabindex]")]' +
+      '[...document.querySelectorAll("button:enabled, input, textarea, a, [tabindex]")]' +
         '.filter((each) => each.type !== "radio" || each.checked)' +
         '.map((each, at) => (each.id ||= "control-" + at))',
     );
@@ -425,7 +479,7 @@ describe('the layout', () => {
 });
 
 describe('rxraft start', () => {
-  it('can be killed and restarted: the page disables its buttons and finds the nodes', async () => {
+  it('can be killed and restarted: the buttons work again with the new address', async () => {
     const ports = await freePorts(4);
     const folder = temporaryFolder();
     const [pagePort, ...nodes] = ports.map(String);
@@ -451,6 +505,9 @@ describe('rxraft start', () => {
     await second.waitForOutput(/Ctrl-C stops the cluster/);
     await leaderOf(page);
     await waitForText(page.locator('.heading'), /open the new address/);
+    await page.goto(/http:\S+\/#\S+/.exec(second.output)?.[0] ?? '');
+    await page.getByRole('button', { name: 'Kill n1' }).click();
+    await page.getByRole('button', { name: 'Start n1', disabled: false }).waitFor();
     second.kill('SIGINT');
     await second.ended;
   });

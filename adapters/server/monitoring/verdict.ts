@@ -131,7 +131,7 @@ function unseenOf(
   const active = new Set([...byId.values()].flatMap(({ activePeers = [] }) => activePeers));
   const silent = [...voters, ...nonVoters].filter((id) => !byId.has(id));
   // A follower gets messages only from its leader, which would step down without a majority.
-  const isLed = leader !== null && silent.includes(leader) && active.has(leader);
+  const isLed = leader !== null && silent.includes(leader);
   return isLed ? silent : silent.filter((id) => active.has(id));
 }
 
@@ -212,7 +212,7 @@ function problemsOf(
     const isUnexplained = nonVoters.includes(id) && !report?.notice;
     const isBehind = [health, report?.health].some((each) => each?.behind?.includes(id));
     const problem =
-      problemOf(id, report, leader) ??
+      problemOf(report, leader) ??
       (isUnexplained ? nonVoterText : null) ??
       (isBehind ? `is behind: if this lasts, read its output and that of ${leader}` : null);
     if (problem !== null) problems.set(id, `${id} ${problem}.`);
@@ -236,16 +236,8 @@ function noticesOf(reports: readonly NodeReport[]): string[] {
 }
 
 /** What is wrong with a member while there is a leader, or null. */
-function problemOf(
-  id: NodeId,
-  report: NodeReport | undefined,
-  leader: NodeId | null,
-): string | null {
-  if (report === undefined) {
-    return id === leader
-      ? 'leads, but does not answer here: if this lasts, check the network'
-      : 'does not answer: start it';
-  }
+function problemOf(report: NodeReport | undefined, leader: NodeId | null): string | null {
+  if (report === undefined) return 'does not answer: start it';
   const cause = slownessOf(report) ?? blockerOf(report);
   if (cause !== null) return cause;
   if (report.health?.isLoading) return 'is loading its state';
@@ -280,7 +272,7 @@ function outlook(spare: number, sureSpare: number): string {
   return `The cluster works, and survives the loss of ${counted(sureSpare, 'more node')}.`;
 }
 
-/** The leader of the newest term, also one that does not answer. */
+/** The leader of the newest term, also one that does not answer but still sends messages. */
 function leaderOf(reports: readonly NodeReport[]): NodeId | null {
   let newest: NodeReport | null = null;
   for (const each of reports) {
@@ -288,8 +280,10 @@ function leaderOf(reports: readonly NodeReport[]): NodeId | null {
     if (each.leader !== null && each.term > (newest?.term ?? -1)) newest = each;
   }
   const leader = newest?.leader ?? null;
+  if (leader === null) return null;
   const own = reports.find(({ id }) => id === leader);
-  return own === undefined || own.role === 'leader' ? leader : null;
+  if (own !== undefined) return own.role === 'leader' ? leader : null;
+  return reports.some(({ activePeers }) => activePeers?.includes(leader)) ? leader : null;
 }
 
 /** The report with the current members: the leader's, or else that of the highest commit index. */

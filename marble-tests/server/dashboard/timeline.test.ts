@@ -5,7 +5,12 @@ import type {
   MessagesSeen,
   StatusFrame,
 } from '../../../adapters/server/dashboard/protocol.js';
-import { clusterAt, maxAgeMs, Timeline } from '../../../adapters/server/dashboard/page/timeline.js';
+import {
+  activePeersAt,
+  clusterAt,
+  maxAgeMs,
+  Timeline,
+} from '../../../adapters/server/dashboard/page/timeline.js';
 import { noLoad } from '../../../adapters/server/dashboard/summaries.js';
 import { noCluster } from '../../../lib/cluster-config.js';
 
@@ -193,4 +198,19 @@ describe('old data', () => {
     expect(sentTimes(lines)).toHaveLength(40_000);
     expect(sentTimes(lines).at(-1)).toBe(41_109);
   });
+});
+
+it.each<readonly [title: string, lostAt: number | null, peers: string[]]>([
+  ['responds', null, ['b']],
+  ['was lost after the report', 5100, []],
+  ['was lost just before the report', 4900, []],
+  ['was lost long before the report', 3000, ['b']],
+])('counts a reported peer as active, or not, if it %s', (_, lostAt, peers) => {
+  const lines = new Timeline();
+  for (const id of ['a', 'b']) lines.onClock(id, 0, 0);
+  lines.onStatus('b', status(0));
+  lines.onStatus('a', { ...status(5000), activePeers: ['b'] });
+  if (lostAt !== null) lines.onDisconnected('b', lostAt);
+  const view = lines.line('a').views.at(-1) ?? expect.fail('no view');
+  expect(activePeersAt(lines.history(['a', 'b']), Infinity, view)).toEqual(peers);
 });

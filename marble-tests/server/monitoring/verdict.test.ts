@@ -57,10 +57,7 @@ describe('the verdict on a cluster', () => {
       `n4 does not answer: start it. n5 does not answer: start it. ${works1}`,
       cluster(5, { n4: null, n5: null }),
     ],
-    [
-      `n1 leads, but does not answer here: if this lasts, check the network. ${works1}`,
-      cluster(3, { n1: null }),
-    ],
+    [`No leader: 2 of 3 nodes ${elects}`, cluster(3, { n1: null, n2: { activePeers: ['n3'] } })],
 
     [
       `n4 is slow: its disk needs 900 ms for a write. ${works2}`,
@@ -266,6 +263,11 @@ describe('the verdict names the cause', () => {
       'a follower that only the leader reaches',
       cluster(3, { n1: { activePeers: ['n2', 'n3'] }, n3: null }),
       `${unseen('n3')} ${works1}`,
+    ],
+    [
+      'a leader that only its followers reach',
+      cluster(3, { n1: null, n2: { activePeers: ['n1'] } }),
+      `${unseen('n1')} ${works1}`,
     ],
     [
       'only a leader that has its followers',

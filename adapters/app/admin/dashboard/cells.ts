@@ -1,5 +1,5 @@
 /** Records and timers as rows of short texts. */
-import { stripControlChars } from '../../../codec/text.js';
+import { stripControlCharsInLines } from '../../../codec/text.js';
 import type { Sheet, SheetRow } from '../../../server/index.js';
 import type { StoredRecord } from '../../../store/index.js';
 import { valueOf } from '../../../store/index.js';
@@ -77,7 +77,7 @@ function cellOf(value: unknown): string {
   if (value === undefined) return '';
   let text = '';
   for (const piece of typeof value === 'string' ? [value] : piecesOf(value)) {
-    text += stripControlChars(piece.slice(0, maxCellLength + 1).replaceAll('\n', ' '));
+    text += stripControlCharsInLines(piece.slice(0, maxCellLength + 1));
     if (text.length > maxCellLength)
       return `${text.slice(0, maxCellLength).replace(/\p{Cs}$/u, '')}…`;
   }

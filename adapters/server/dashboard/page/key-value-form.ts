@@ -4,6 +4,7 @@ import { html } from 'lit/html.js';
 import type { Observable } from 'rxjs';
 import { BehaviorSubject, switchMap } from 'rxjs';
 import type { Outcome, Pace, Requests } from './requests.js';
+import { textField } from './text-field.js';
 import type { Timeline } from './timeline.js';
 
 interface Entry {
@@ -40,8 +41,8 @@ export class KeyValueForm {
     return html`<section class="keys" aria-label="Read and write">
       <h2>Read and write</h2>
       <form @submit=${(event: SubmitEvent) => this.submit(event)}>
-        <label>Key <input name="key" value="color" autocomplete="off" required /></label>
-        <label>Value <input name="value" value="blue" autocomplete="off" /></label>
+        <label>Key ${textField({ name: 'key', initial: 'color', isRequired: true })}</label>
+        <label>Value ${textField({ name: 'value', initial: 'blue' })}</label>
         <span class="actions">
           <button type="submit" value="put" class="strong">Put</button>
           <button type="submit" value="get">Get</button>
@@ -86,7 +87,7 @@ export class KeyValueForm {
       .subscribe((outcome) => {
         entry.outcome = outcome;
         const at = performance.now() - outcome.elapsedMs;
-        if (isPut) this.timeline.onOwnWrite(outcome.node, at, key);
+        if (isPut && outcome.outcome === 'done') this.timeline.onOwnWrite(outcome.node, at, key);
         this.onChange();
       });
     this.onChange();

@@ -18,7 +18,7 @@ import type { LivePlayer } from './live-player.js';
 import type { Model } from './model.js';
 import type { NodesOptions } from './nodes.js';
 import { nodesView } from './nodes.js';
-import { clusterAt } from './timeline.js';
+import { activePeersAt, clusterAt } from './timeline.js';
 
 export interface PageOptions extends NodesOptions {
   readonly diagram: HTMLElement;
@@ -83,7 +83,8 @@ function reportsOf({ run, moment, isPlaying }: LivePlayer, { nodes }: Model): No
     const status = (isPlaying ? nodes.get(id)?.foreignStatus : null) ?? view.status;
     if (status === null) return [];
     const voters = uniqueNodes({ ...status.config, nonVoters: [] });
-    return { ...status, id, voters, nonVoters: status.config.nonVoters };
+    const activePeers = activePeersAt(run, moment, view);
+    return { ...status, id, voters, activePeers, nonVoters: status.config.nonVoters };
   });
 }
 

@@ -66,7 +66,7 @@ const control$ = frame$.pipe(
 const drawing$ = timer(0, drawMs).pipe(
   tap(() => {
     const now = performance.now();
-    model.checkTimeouts(now);
+    model.checkTimeouts(now, isControlLost ? null : processes);
     model.timeline.prune(now);
     if (document.visibilityState === 'visible') draw();
   }),
@@ -80,6 +80,8 @@ const moving$ = animationFrames().pipe(
 );
 const sampling$ = interval(sampleMs).pipe(tap(() => model.samples.take(performance.now())));
 
+// The address of a restarted `rxraft start` differs only in its secret, so the browser loads nothing.
+addEventListener('hashchange', () => location.reload());
 addEventListener('keydown', (event) => {
   if (!app.isShown) player.onKey(event);
 });

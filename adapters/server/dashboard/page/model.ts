@@ -3,7 +3,7 @@ import { noCluster } from '../../../../lib/cluster-config.js';
 import type { NodeId } from '../../../../lib/position.js';
 import { hasQuorum } from '../../../../lib/quorum.js';
 import { FollowedHistory } from '../../../rpc/followed-history.js';
-import type { DashboardFrame, StatusFrame } from '../protocol.js';
+import type { ControlFrame, DashboardFrame, StatusFrame } from '../protocol.js';
 import type { ConnectionEvent, Send } from './connection.js';
 import { Samples } from './charts.js';
 import { Timeline } from './timeline.js';
@@ -79,16 +79,17 @@ export class Model {
     else node.send = node.foreignStatus = null;
   }
 
-  /** Marks nodes as unresponsive. To be called several times a second. */
-  checkTimeouts(now: number): void {
+  /** Marks nodes as unresponsive, a frozen one at once. To be called several times a second. */
+  checkTimeouts(now: number, processes: ControlFrame['processes'] | null = null): void {
     const elapsedMs = now - this.watchedAt;
     this.watchedAt = now;
     for (const node of this.nodes.values()) {
       if (elapsedMs > suspendedMs) node.lastFrameAt = Math.min(now, node.lastFrameAt + elapsedMs);
-      if (node.isUnresponsive || !isResponding(node) || now - node.lastFrameAt <= responseTimeoutMs)
-        continue;
+      if (!isResponding(node)) continue;
+      const isFrozen = processes?.[node.id] === 'frozen';
+      if (!isFrozen && now - node.lastFrameAt <= responseTimeoutMs) continue;
       node.isUnresponsive = true;
-      this.timeline.onSilent(node.id, node.lastFrameAt);
+      this.timeline.onSilent(node.id, isFrozen ? now : node.lastFrameAt);
     }
   }
 

@@ -73,12 +73,11 @@ function row(options: NodesOptions, cluster: History<LiveView>, id: string): Tem
   const address = options.model.nodes.get(id)?.address;
   const role = status ? view.role : 'unreachable';
   const leader = leadersAt(cluster, moment)[0]?.view;
-  const isFrozen = options.player.isPlaying && process === 'frozen';
   return html`<tr class="row ${role} ${termClass(view?.term ?? 0)}" data-node=${id}>
     <th scope="row" class="id" title="${address}${status ? `, process ${status.pid}` : ''}">
       ${id}
     </th>
-    <td class="what">${status && !isFrozen ? role : absence(options, id)}</td>
+    <td class="what">${status ? role : absence(options, id)}</td>
     <td class="number">${status ? view.commitIndex : '–'}</td>
     <td>${status && leader ? Math.max(0, leader.durableIndex - view.durableIndex) : '–'}</td>
     <td class="number applied">${status ? Math.max(0, status.commit - status.applied) : '–'}</td>

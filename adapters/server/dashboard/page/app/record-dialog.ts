@@ -5,6 +5,7 @@ import { html, nothing } from 'lit/html.js';
 import { firstValueFrom } from 'rxjs';
 import { timersName } from '../../protocol.js';
 import type { Outcome, Requests } from '../requests.js';
+import { textField } from '../text-field.js';
 import type { Pager } from './pager.js';
 import { failureText, keyLabel, typedText } from './parts.js';
 
@@ -92,9 +93,8 @@ export class RecordDialog {
       >
         ${label}
       </button>`;
-    const keyField = html`<label
-      >Key <input maxlength="2048" ?readonly=${isBusy} @input=${onKey}
-    /></label>`;
+    const field = textField({ name: 'key', maxLength: 2048, isReadOnly: isBusy, onInput: onKey });
+    const keyField = html`<label>Key ${field}</label>`;
     const restart = html`<button @click=${() => begin(edit, other)}>Edit the stored one</button>`;
     return html`<h2>${table} / <b>${isNew ? 'new record' : keyLabel(key)}</b></h2>
       ${isNew ? keyField : nothing} ${base && keyed(base, text)} ${canWrite ? hint : nothing}
