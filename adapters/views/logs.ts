@@ -1,6 +1,7 @@
 /** The view "Logs": the log of each node, and the copies of each entry. */
 import type { TemplateResult } from 'lit/html.js';
 import { html } from 'lit/html.js';
+import type { ClusterConfig } from '../../lib/cluster-config.js';
 import { isVoter } from '../../lib/cluster-config.js';
 import { hasQuorum } from '../../lib/quorum.js';
 import type { History, LogCell, NodeAt, NodeView } from './history.js';
@@ -13,6 +14,7 @@ import { newestConfig } from './majorities.js';
  */
 export function logsView(run: History, at: number, { countsCopies = true } = {}): TemplateResult {
   const rows = nodesAt(run, at);
+  const config = newestConfig(rows);
   const columns = Math.min(7, Math.floor((innerWidth - 130) / 52));
   const last = Math.max(...rows.map(({ view }) => lastIndexOf(view)), columns);
   const indexes = Array.from({ length: columns }, (_, place) => last - columns + 1 + place);
@@ -28,13 +30,13 @@ export function logsView(run: History, at: number, { countsCopies = true } = {})
         ${rows.map(
           ({ id, view }) =>
             html`<tr class=${view.state}>
-              <th scope="row">${id} <small>${roleOf(view)}</small></th>
+              <th scope="row">${id} <small>${roleOf(view, isVoter(config, id))}</small></th>
               ${cellsView(view, indexes)}
             </tr>`,
         )}
         <tr class="copies" ?hidden=${!countsCopies}>
           <th scope="row">on disks</th>
-          ${indexes.map((index) => copiesView(rows, index))}
+          ${indexes.map((index) => copiesView(rows, config, index))}
         </tr>
       </tbody>
     </table>
@@ -48,9 +50,10 @@ export function logsView(run: History, at: number, { countsCopies = true } = {})
     </p>`;
 }
 
-function roleOf({ state, role, isVoter }: NodeView): string {
+/** A vote counts before the log of its node has that change. */
+function roleOf({ state, role }: NodeView, hasVote: boolean): string {
   if (state !== 'up') return state;
-  if (role === 'follower') return isVoter ? '' : 'no vote';
+  if (role === 'follower') return hasVote ? '' : 'no vote';
   return role === 'leader' ? 'leads' : 'asks';
 }
 
@@ -102,8 +105,7 @@ function cellView(view: NodeView, index: number): TemplateResult {
 }
 
 /** On how many disks each entry with this index is. */
-function copiesView(rows: readonly NodeAt[], index: number): TemplateResult {
-  const config = newestConfig(rows);
+function copiesView(rows: readonly NodeAt[], config: ClusterConfig, index: number): TemplateResult {
   const voters = rows.filter(({ id }) => isVoter(config, id));
   const terms = new Map<string, number | null>();
   for (const { id, view } of voters) {

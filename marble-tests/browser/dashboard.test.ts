@@ -129,7 +129,7 @@ describe('the dashboard', () => {
     await putDone(page);
     expect((await cluster.client(['get', key])).stdout.toString()).toBe(value);
     const newest = page.locator('.answers li').first();
-    expect(await newest.innerText()).toContain(`put ${key} ${value}`);
+    expect(await newest.innerText()).toContain(`put ${key}   roses   are\n\tred <b>… done`);
     expect(await page.locator('.story .ownWrite').innerText()).toContain(key);
     await page.getByRole('button', { name: 'Get' }).click();
     await expect.poll(() => newest.innerText()).toContain(`“${value}”`);

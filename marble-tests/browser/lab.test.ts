@@ -74,4 +74,5 @@ it('counts both majorities while the members change', async () => {
   await page.locator('.story').getByText('leads term 2').click();
   await expect.poll(current).toContain('2 of 3 old and 3 of 4 new votes');
   expect(await page.locator('.headline').innerText()).toContain('2 of 3 old and 3 of 4 new nodes');
+  expect(await page.locator('.logs').innerText()).not.toContain('no vote');
 });

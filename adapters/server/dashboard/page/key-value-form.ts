@@ -80,7 +80,7 @@ export class KeyValueForm {
     const [key, value] = [form.get('key') as string, form.get('value') as string];
     const isPut = (event.submitter as HTMLButtonElement | null)?.value !== 'get';
     const request = isPut ? `put ${key} ${value}` : `get ${key}`;
-    const entry: Entry = { request: request.replace(/^(.{200}).+/su, '$1…'), outcome: null };
+    const entry: Entry = { request: shortened(request), outcome: null };
     this.entries = [entry, ...this.entries].slice(0, maxEntries);
     this.requests
       .request(isPut ? { type: 'put', key, value } : { type: 'get', key })
@@ -92,6 +92,11 @@ export class KeyValueForm {
       });
     this.onChange();
   }
+}
+
+/** At most 200 characters in three lines, so that the outcome after them stays in view. */
+function shortened(request: string): string {
+  return request.replace(/^(.{200}).+/su, '$1…').replace(/^((?:.*\n){2}.*)\n[^]*/, '$1…');
 }
 
 function outcomeView(outcome: Outcome): TemplateResult {

@@ -80,7 +80,7 @@ const moving$ = animationFrames().pipe(
 );
 const sampling$ = interval(sampleMs).pipe(tap(() => model.samples.take(performance.now())));
 
-// The address of a restarted `rxraft start` differs only in its secret, so the browser loads nothing.
+// A restarted `rxraft start` has another secret, and the browser loads no page for that alone.
 addEventListener('hashchange', () => location.reload());
 addEventListener('keydown', (event) => {
   if (!app.isShown) player.onKey(event);
