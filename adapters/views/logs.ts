@@ -1,8 +1,12 @@
 /** The view "Logs": the log of each node, and the copies of each entry. */
 import type { TemplateResult } from 'lit/html.js';
 import { html } from 'lit/html.js';
+import type { ClusterConfig } from '../../lib/cluster-config.js';
+import { isVoter } from '../../lib/cluster-config.js';
+import { hasQuorum } from '../../lib/quorum.js';
 import type { History, LogCell, NodeAt, NodeView } from './history.js';
 import { lastIndexOf, nodesAt, termClass } from './history.js';
+import { newestConfig } from './majorities.js';
 
 /**
  * Shows the newest entries. `countsCopies` needs the logs of exactly one moment, which live nodes
@@ -10,6 +14,7 @@ import { lastIndexOf, nodesAt, termClass } from './history.js';
  */
 export function logsView(run: History, at: number, { countsCopies = true } = {}): TemplateResult {
   const rows = nodesAt(run, at);
+  const config = newestConfig(rows);
   const columns = Math.min(7, Math.floor((innerWidth - 130) / 52));
   const last = Math.max(...rows.map(({ view }) => lastIndexOf(view)), columns);
   const indexes = Array.from({ length: columns }, (_, place) => last - columns + 1 + place);
@@ -25,13 +30,13 @@ export function logsView(run: History, at: number, { countsCopies = true } = {})
         ${rows.map(
           ({ id, view }) =>
             html`<tr class=${view.state}>
-              <th scope="row">${id} <small>${roleOf(view)}</small></th>
+              <th scope="row">${id} <small>${roleOf(view, isVoter(config, id))}</small></th>
               ${cellsView(view, indexes)}
             </tr>`,
         )}
         <tr class="copies" ?hidden=${!countsCopies}>
           <th scope="row">on disks</th>
-          ${indexes.map((index) => copiesView(rows, index))}
+          ${indexes.map((index) => copiesView(rows, config, index))}
         </tr>
       </tbody>
     </table>
@@ -45,9 +50,10 @@ export function logsView(run: History, at: number, { countsCopies = true } = {})
     </p>`;
 }
 
-function roleOf({ state, role, isVoter }: NodeView): string {
+/** A vote counts before the log of its node has that change. */
+function roleOf({ state, role }: NodeView, hasVote: boolean): string {
   if (state !== 'up') return state;
-  if (role === 'follower') return isVoter ? '' : 'no vote';
+  if (role === 'follower') return hasVote ? '' : 'no vote';
   return role === 'leader' ? 'leads' : 'asks';
 }
 
@@ -99,19 +105,20 @@ function cellView(view: NodeView, index: number): TemplateResult {
 }
 
 /** On how many disks each entry with this index is. */
-function copiesView(rows: readonly NodeAt[], index: number): TemplateResult {
-  const voters = rows.filter(({ view }) => view.isVoter);
-  const terms = voters.flatMap(({ view }) => {
-    if (index > view.durableIndex) return [];
+function copiesView(rows: readonly NodeAt[], config: ClusterConfig, index: number): TemplateResult {
+  const voters = rows.filter(({ id }) => isVoter(config, id));
+  const terms = new Map<string, number | null>();
+  for (const { id, view } of voters) {
     // A snapshot has only committed entries, which are equal everywhere.
-    return index <= view.snapshotIndex ? [null] : [entryAt(view, index)?.term ?? null];
-  });
-  const known = [...new Set(terms.filter((term) => term !== null))].sort((a, b) => b - a);
+    if (index <= view.durableIndex) terms.set(id, entryAt(view, index)?.term ?? null);
+  }
+  const known = [...new Set(terms.values())].filter((term) => term !== null).sort((a, b) => b - a);
   return html`<td>
-    ${(known.length === 0 && terms.length > 0 ? [0] : known).map((term, place) => {
-      const copies = terms.filter((each) => each === term || (each === null && place === 0)).length;
-      const isMajority = 2 * copies > voters.length;
-      const classes = `${termClass(term)} ${isMajority ? 'majority' : ''}`;
+    ${(known.length === 0 && terms.size > 0 ? [0] : known).map((term, place) => {
+      const hasCopy = (id: string): boolean =>
+        terms.get(id) === term || (terms.get(id) === null && place === 0);
+      const copies = voters.filter(({ id }) => hasCopy(id)).length;
+      const classes = `${termClass(term)} ${hasQuorum(config, hasCopy) ? 'majority' : ''}`;
       return html`<span class=${classes}>${copies} of ${voters.length}</span>`;
     })}
   </td>`;
