@@ -61,7 +61,6 @@ import { rankByProgram } from './leader/rank.js';
 import type { CallAs } from './leader/task-attempt.js';
 import { Tasks } from './leader/tasks.js';
 import { runOwnTimers, Timers } from './leader/timers.js';
-import { warnOfMissingFields } from './run/missing-fields.js';
 import type { Runtime } from './run/runtime.js';
 import { nodeTimes, queryTimes } from './wire/time-limits.js';
 import { runTriggers } from './leader/trigger-duties.js';
@@ -153,7 +152,6 @@ function serve(
       () => recordHandOvers(node, pipeline.commit$),
       () => onEach(tracker.whileLeader(of(0)), () => commands.onElected(node.lastPosition().term)),
       () => announceSlowQueries(runtime, node, pipeline),
-      () => state.whileLoaded(warnOfMissingFields(runtime, node), scheduler),
       () => state.whileLoaded(warnOfData(runtime, node), scheduler),
       () => state.whileLoaded(tracker.whileLeader(leading$), scheduler),
     ],

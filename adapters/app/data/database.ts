@@ -3,7 +3,6 @@ import type { Key } from '../../store/index.js';
 import { maxValueBytes, valueOf } from '../../store/index.js';
 import { AppError, codes, WriteRefused } from '../wire/errors.js';
 import type { Schema } from '../model/schema.js';
-import { parse } from '../model/schema.js';
 import type { TableWriter } from '../model/table.js';
 import { readTriggerOfDb } from '../model/trigger-state.js';
 import { plainValues } from '../model/users.js';
@@ -11,8 +10,9 @@ import type { IndexChange } from './entries.js';
 import { collisionsOf, indexChanges, listWeightOf, requireShortLists } from './entries.js';
 import type { TableLayout } from './layout.js';
 import { keyOfText, loneSurrogate, timersTable } from './layout.js';
+import { missingFieldError, missingFields } from './missing-fields.js';
 import type { Reader } from './reader.js';
-import { copyOf, fieldOf, hasFields, withDefaults } from './rows.js';
+import { copyOf, fieldOf, hasFields, isPartOf, withDefaults } from './rows.js';
 import type { Source } from './selection.js';
 import { readRow, requireUsable, rowOf, Selected, withValues } from './selection.js';
 import { InvalidRecord, UnknownFields, withoutDropped } from './unknown-fields.js';
@@ -127,15 +127,12 @@ export class Table extends Selected implements TableWriter<unknown> {
   }
 
   set(key: string, given: unknown): void {
-    const table = this.#layout;
-    const { schema, isMigrating } = table;
+    const { schema } = this.#layout;
     const id = this.#open(key);
     if (id !== key && loneSurrogate.test(key)) throw this.#invalid('its key has a lone surrogate');
     const before = this.#storedRow(id);
     let record = given;
-    if (schema !== null && isMigrating) {
-      record = parse(schema, withDefaults(table, given), (issue) => this.#invalid(issue));
-    } else if (schema !== null) {
+    if (schema !== null) {
       const fields = this.#unknownFieldsFor(schema, before);
       record = fields.restore(given, fields.parse(given));
     }
@@ -157,20 +154,35 @@ export class Table extends Selected implements TableWriter<unknown> {
     // The schema gets copies, because it may change its input in place.
     const fields = this.#unknownFieldsFor(table.schema, copyOf(before));
     const whole = withFields(copyOf(before) as object, Object.entries(given));
-    const parsed = fields.parse(whole);
-    const output = fields.restore(given, parsed);
-    // Take only the changed fields: the schema has transformed the others a second time.
+    let parsed: unknown;
+    try {
+      parsed = fields.parse(whole);
+    } catch (error) {
+      const path = missingFields(table, whole).find(([field = '']) => !Object.hasOwn(given, field));
+      throw path && error instanceof InvalidRecord ? missingFieldError(table, key, path) : error;
+    }
+    // The schema may fill in other fields, or compute them from the changed ones.
+    const computed = Object.keys(hasFields(parsed) ? parsed : {}).filter(
+      (field) =>
+        !Object.hasOwn(given, field) && !isPartOf(fieldOf(parsed, field), fieldOf(before, field)),
+    );
+    const sources = Object.fromEntries(computed.map((field) => [field, fieldOf(before, field)]));
+    const output = fields.restore({ ...sources, ...given }, parsed);
     const changed = Object.entries(given).map(([field, value]): [string, unknown] => {
       const isDropped = value !== undefined && !Object.hasOwn(output ?? {}, field);
       if (!isDropped) return [field, fieldOf(output, field)];
       throw this.#invalid(`the schema would drop the field ${field}: leave it out, or use set`);
     });
-    // The record may have passed the schema only thanks to a `.default()`.
-    const added = Object.entries(hasFields(output) ? output : {}).filter(
-      ([field]) => fieldOf(before, field) === undefined,
-    );
+    const added = computed.map((field): [string, unknown] => [field, fieldOf(output, field)]);
     const kept = withoutDropped(table.schema, record, before, parsed);
-    this.#store(id, before, withFields(kept, [...added, ...changed]));
+    // A read tells the `undefined` of a transform from a missing field by its key.
+    const emptied = changed.filter(
+      ([field, part]) => part === undefined && fieldOf(given, field) !== undefined,
+    );
+    this.#store(id, before, {
+      ...withFields(kept, [...added, ...changed]),
+      ...Object.fromEntries(emptied),
+    });
   }
 
   delete(key: string): boolean {

@@ -8,12 +8,17 @@ import { textCodec } from '../../codec/values.js';
 import { errorMessage } from '../../errors.js';
 import type { Key } from '../../store/index.js';
 import { numberBytes, numberKey, toBytes, toKey } from '../../store/index.js';
+import { jsonSchemaOf } from '../model/json-schema.js';
 import { requireName, requireSchema } from '../model/procedures.js';
+import type { GapFinder } from '../model/required-fields.js';
+import { gapFinderOf } from '../model/required-fields.js';
+import { constantDefaults } from '../model/schema-defaults.js';
 import type { Schema } from '../model/schema.js';
+import { parse } from '../model/schema.js';
 import type { IndexDefinition, Migration, TableDefinitions } from '../model/table.js';
 import { plainValues } from '../model/users.js';
 import type { Reader } from './reader.js';
-import { fieldOf, hasFields } from './rows.js';
+import { copyOf, fieldOf, hasFields, isSameRow } from './rows.js';
 
 /** Begin a new internal name with `$`, because no name of an app can. */
 export const ownKeys = {
@@ -82,7 +87,10 @@ export interface TableLayout {
   readonly prefix: Key;
   readonly schema: Schema | null;
   readonly indexes: readonly IndexLayout[];
+  /** Those of the schema, and of the table's option, which wins. */
   readonly defaults: readonly (readonly [field: string, value: unknown])[];
+  /** The tables of rxraft have none, because no program could repair their records. */
+  readonly findGaps?: GapFinder | null;
   readonly migrations: readonly (readonly [name: string, migrate: Migration])[];
   readonly beforeDelete?: DeleteHook | undefined;
   readonly ignoresMigrations?: boolean;
@@ -134,7 +142,13 @@ export function layoutOf(tables: TableDefinitions): ReadonlyMap<string, TableLay
         prefix: `${name}/`,
         migrations: Object.entries<Migration>(migrations),
         indexes: Object.entries(indexes).map(indexOf),
-        defaults: defaultsOf(name, tables[name]?.defaults),
+        defaults: [
+          ...new Map([...schemaDefaults(schema), ...defaultsOf(name, tables[name]?.defaults)]),
+        ],
+        findGaps:
+          schema === null || libraryMark in (tables[name] ?? {})
+            ? null
+            : gapFinderOf(jsonSchemaOf(schema, 'output')),
         beforeDelete: Reflect.get(tables[name] ?? {}, beforeDelete) as DeleteHook | undefined,
         ignoresMigrations: libraryMark in (tables[name] ?? {}),
       },
@@ -159,6 +173,19 @@ function defaultsOf(table: string, given: unknown = {}): TableLayout['defaults']
     throw new ConfigError(`defaults of ${table}`, `${errorMessage(error)}. Give plain values`);
   }
   throw new ConfigError(`defaults of ${table}`, 'give an object, such as { cents: 2500 }');
+}
+
+/** Leaves out a default that can't be stored, or that its own field would refuse or change. */
+function schemaDefaults(schema: Schema | null): TableLayout['defaults'] {
+  return (schema === null ? [] : constantDefaults(schema)).flatMap(([field, value, part]) => {
+    try {
+      const copy = plainValues.decode(plainValues.encode(value));
+      const output = parse(part, copyOf(copy), (issue) => new TypeError(issue));
+      return isSameRow(copy, output) ? [[field, copy] as const] : [];
+    } catch {
+      return [];
+    }
+  });
 }
 
 export function indexPrefix(number: number): Key {

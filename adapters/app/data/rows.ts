@@ -77,6 +77,15 @@ export function isSameRow(a: unknown, b: unknown): boolean {
   );
 }
 
+/** Whether the values are equal, except for fields at any depth that only `whole` has. */
+export function isPartOf(part: unknown, whole: unknown): boolean {
+  if (Array.isArray(part) && Array.isArray(whole)) {
+    return part.length === whole.length && part.every((item, at) => isPartOf(item, whole[at]));
+  }
+  if (!hasFields(part) || !hasFields(whole)) return isSameRow(part, whole);
+  return Object.keys(part).every((field) => isPartOf(part[field], fieldOf(whole, field)));
+}
+
 /** Lists the fields at all depths. The items of a list share their path, such as `tags[].name`. */
 export function* nestedFields(
   value: unknown,

@@ -20,6 +20,7 @@ import type { Page, PageRequest } from '../wire/page.js';
 import { entriesOf } from './entries.js';
 import type { IndexLayout, TableLayout } from './layout.js';
 import { keyOfText, keyOfValue, missingValue, startOfText, textOfKey } from './layout.js';
+import { missingFieldError, missingFields } from './missing-fields.js';
 import { pageOf } from './pages.js';
 import type { EntryFilter, Reader } from './reader.js';
 import { decodeRow, fieldOf, withDefaults } from './rows.js';
@@ -244,7 +245,10 @@ export class Selected implements Selection<unknown, unknown> {
 
 export function readRow({ reader, table, read }: Source, record: StoredRecord | null): unknown {
   if (record !== null && reader.canWrite) read.push(record);
-  return rowOf(table, record);
+  const row = rowOf(table, record);
+  const path = missingFields(table, row)[0];
+  if (record === null || path === undefined) return row;
+  throw missingFieldError(table, textOfKey(keyOf(record).slice(table.prefix.length)), path);
 }
 
 export function rowOf(table: TableLayout, record: StoredRecord | null): unknown {

@@ -18,6 +18,7 @@ import { parse } from '../model/schema.js';
 import { plainValues } from '../model/users.js';
 import { sortedCopy, sourcesOf } from './moved-items.js';
 import { copyOf, countPaths, fieldOf, hasFields, isSameRow, nestedFields } from './rows.js';
+import { requireStableOutput } from './second-parse.js';
 import { withoutUndeclared } from './strict-schemas.js';
 
 export class InvalidRecord extends TypeError {}
@@ -38,6 +39,12 @@ export class UnknownFields {
 
   /** Returns the output of the schema. A strict schema does not see the stored unknown fields. */
   parse(given: unknown): unknown {
+    const output = this.parseOnce(given);
+    requireStableOutput(this.schema, given, output, this.toError);
+    return output;
+  }
+
+  private parseOnce(given: unknown): unknown {
     const { schema, toError } = this;
     try {
       return parse(schema, given, toError);
@@ -234,7 +241,7 @@ function isContainer(value: unknown): value is object {
 }
 
 /** False only if `other` has all fields of `value`. Most writes end with this check. */
-function mayHaveMore(value: unknown, other: unknown): boolean {
+export function mayHaveMore(value: unknown, other: unknown): boolean {
   if (value === other) return false;
   if (Array.isArray(value)) {
     return !Array.isArray(other) || value.some((item, at) => mayHaveMore(item, other[at]));

@@ -12,7 +12,7 @@ import type { Reader } from '../data/reader.js';
 import { sumOfEffects } from '../data/trigger-effects.js';
 import { AppError, codes, isUnavailable } from '../wire/errors.js';
 import { openPlaceOf, progressIn, storeProgress } from './migration-progress.js';
-import { RecordMigration } from './migration-record.js';
+import { NeedsTriggerMode, RecordMigration } from './migration-record.js';
 import { repairAdvice } from './migration-repair.js';
 import { RanTooLong } from '../run/run-limit.js';
 import { rulesOf } from '../model/migration.js';
@@ -49,7 +49,8 @@ class DeletesTooMany extends AppError {
     super(
       codes.limit,
       `it would delete more records than its mayDelete of ${mayDelete}, and has stopped after ` +
-        `deleting ${deleted}, which count. Correct the migration, or raise mayDelete, and restart`,
+        `deleting ${deleted}, which count. Correct the migration, or raise mayDelete, and restart` +
+        (mayDelete === 0 ? ': write it as migration(change, { mayDelete })' : ''),
     );
   }
 }
@@ -211,7 +212,8 @@ export class MigrationStep {
   }
 
   private errorAt({ kind, key }: MigrationFailure, cause: unknown): Error {
-    const hasAdvice = kind === 'full' || kind === 'crash' || cause instanceof DeletesTooMany;
+    const breaksRule = cause instanceof DeletesTooMany || cause instanceof NeedsTriggerMode;
+    const hasAdvice = kind === 'full' || kind === 'crash' || breaksRule;
     const advice = hasAdvice ? '' : `. ${repairAdvice(this.layout.name, key)}`;
     const reason = messageWithTrigger(cause) + advice;
     const text = `${this.name}, at the key ${JSON.stringify(key)}: ${reason}`;

@@ -6,16 +6,23 @@ import type { TableLayout } from '../data/layout.js';
 import { keyOfText } from '../data/layout.js';
 import type { TriggerEffect } from '../data/trigger-effects.js';
 import type { MigrationRules } from '../model/migration.js';
-import { rulesOf } from '../model/migration.js';
+import { rulesOf, triggerModeAdvice } from '../model/migration.js';
 import { synchronous } from '../model/schema.js';
 import type { Migration } from '../model/table.js';
 import type { Draft } from './draft.js';
 import { haveSameValue } from './draft.js';
+import { finalRecord, tryLaterMigrations } from './migration-result.js';
 import { withTriggerMode } from './trigger-modes.js';
 
 export interface Migrated {
   readonly result: keyof MigrationCounts;
   readonly effects: readonly TriggerEffect[];
+}
+
+export class NeedsTriggerMode extends TypeError {
+  constructor() {
+    super(`${triggerModeAdvice}. Write it as migration(change, { triggers }), and restart`);
+  }
 }
 
 export class RecordMigration {
@@ -26,7 +33,7 @@ export class RecordMigration {
   constructor(
     private readonly draft: Draft,
     private readonly layout: TableLayout,
-    place: number,
+    private readonly place: number,
   ) {
     this.rules = rulesOf((layout.migrations[place] as [string, Migration])[1]);
     this.table = new Table(draft, layoutAfter(layout, place));
@@ -34,20 +41,27 @@ export class RecordMigration {
 
   /** Throws what the migration, the schema or a unique index throws. It ignores `mayDelete`. */
   run(key: string): Migrated {
-    return withTriggerMode(this.draft, this.rules.triggers ?? 'all', () => this.write(key));
+    const { draft, layout, rules } = this;
+    const isWatched = draft.state.triggers.declared.some(({ table }) => table === layout.name);
+    if (isWatched && rules.triggers === undefined) throw new NeedsTriggerMode();
+    return withTriggerMode(draft, rules.triggers ?? 'all', () => this.write(key));
   }
 
   private write(key: string): keyof MigrationCounts {
-    const { draft, table } = this;
+    const { draft, table, layout, place } = this;
     const { change } = this.rules;
-    const path = this.layout.prefix + keyOfText(key);
+    const path = layout.prefix + keyOfText(key);
     const old = draft.get(path)?.slice() ?? null;
     const record = synchronous(change(decodeRecord(old) as never, key), 'a migration');
     if (record === null) {
       table.delete(key);
       return 'deleted';
     }
-    table.set(key, record);
+    // The migration may have changed its argument in place.
+    const original = (): unknown => decodeRecord(old);
+    const later = layout.migrations.slice(place + 1).map(([, migrate]) => migrate);
+    if (later.length > 0) tryLaterMigrations(layout, later, key, original, record);
+    table.set(key, later.length > 0 ? record : finalRecord(layout, original, record));
     // A trigger may have deleted it.
     const stored = draft.peek(path);
     if (stored === null) return 'deleted';
@@ -64,5 +78,5 @@ export function uncheckedLayout(layout: TableLayout): TableLayout {
 /** Only the last migration leads to the shape of the schema. */
 function layoutAfter(layout: TableLayout, place: number): TableLayout {
   const isLast = place === layout.migrations.length - 1;
-  return isLast ? { ...layout, isMigrating: true } : uncheckedLayout(layout);
+  return isLast ? { ...layout, schema: null, isMigrating: true } : uncheckedLayout(layout);
 }

@@ -1,6 +1,7 @@
 /** Tells the types of a table's fields, as far as the public interface of its schema does. */
 import type { StandardJSONSchemaV1 } from '@standard-schema/spec';
 import type { Schema } from './schema.js';
+import { synchronous } from './schema.js';
 
 /** The part of JSON Schema that an import reads, with the further types `date` and `bigint`. */
 export interface JsonSchema {
@@ -31,6 +32,8 @@ interface Valibot {
   readonly value: Valibot;
   readonly options: readonly Valibot[];
   readonly literal: unknown;
+  readonly default?: unknown;
+  readonly pipe?: readonly { readonly kind: string; readonly type: string }[];
 }
 
 /** The documented options with which a library reports the types that JSON lacks. */
@@ -53,7 +56,7 @@ const vendorOptions: Readonly<Record<string, Record<string, unknown>>> = {
 
 const maxDepth = 8;
 
-/** Describes a schema, or is empty if that tells nothing. Valibot tells only its input. */
+/** Describes a schema, or is empty if that tells nothing. */
 export function jsonSchemaOf(
   schema: Schema | null,
   side: 'input' | 'output' = 'input',
@@ -61,7 +64,8 @@ export function jsonSchemaOf(
   const standard: Partial<StandardJSONSchemaV1.Props> = schema?.['~standard'] ?? {};
   const { vendor = '', jsonSchema } = standard;
   try {
-    if (vendor === 'valibot') return ofValibot(schema as unknown as Valibot, 0);
+    if (vendor === 'valibot') return ofValibot(schema as unknown as Valibot, side === 'output', 0);
+    if (vendor === 'zod' && !jsonSchema && side === 'output') return ofShape(schema as Schema);
     const libraryOptions = vendorOptions[vendor];
     return jsonSchema?.[side]({ target: 'draft-2020-12', libraryOptions }) ?? {};
   } catch {
@@ -70,29 +74,41 @@ export function jsonSchemaOf(
   }
 }
 
+/** Zod 3 and Zod Mini have no JSON Schema, but tell the fields of an object. */
+function ofShape({ shape }: Schema & { shape?: Readonly<Record<string, Schema>> }): JsonSchema {
+  const fields = Object.entries(shape ?? {});
+  const required = fields.flatMap(([name, part]) => {
+    const result = synchronous(part['~standard'].validate(undefined), 'a schema');
+    return result.issues === undefined && result.value === undefined ? [] : name;
+  });
+  return { properties: Object.fromEntries(required.map((name) => [name, {}])), required };
+}
+
 /** Valibot has Standard JSON Schema only through another package. */
-function ofValibot(schema: Valibot, depth: number): JsonSchema {
-  if (depth > maxDepth) return {};
-  const below = (part: Valibot): JsonSchema => ofValibot(part, depth + 1);
+function ofValibot(schema: Valibot, isOutput: boolean, depth: number): JsonSchema {
+  if (depth > maxDepth || (isOutput && mayChangeType(schema))) return {};
+  const below = (part: Valibot): JsonSchema => ofValibot(part, isOutput, depth + 1);
+  const isOptional = (part: Valibot): boolean =>
+    isOutput
+      ? /optional|nullish/.test(part.type) && part.default === undefined
+      : /^(exact_)?optional$/.test(part.type);
   const { type, entries } = schema;
   if (entries !== undefined) {
     const fields = Object.entries(entries);
     return {
       type: 'object',
       properties: Object.fromEntries(fields.map(([name, part]) => [name, below(part)])),
-      required: fields.flatMap(([name, part]) =>
-        /^(exact_)?optional$/.test(part.type) ? [] : name,
-      ),
+      required: fields.flatMap(([name, part]) => (isOptional(part) ? [] : name)),
       ...(type === 'loose_object' && { additionalProperties: {} }),
     };
   }
   switch (type) {
     case 'optional':
     case 'exact_optional':
-      return ofValibot(schema.wrapped, depth);
+      return ofValibot(schema.wrapped, isOutput, depth);
     case 'nullable':
     case 'nullish':
-      return { anyOf: [ofValibot(schema.wrapped, depth), { type: 'null' }] };
+      return { anyOf: [ofValibot(schema.wrapped, isOutput, depth), { type: 'null' }] };
     case 'union':
     case 'variant':
     case 'intersect':
@@ -101,7 +117,7 @@ function ofValibot(schema: Valibot, depth: number): JsonSchema {
     case 'enum':
       return { type: schema.options.map((option) => typeof option) };
     case 'literal':
-      return { type: typeof schema.literal };
+      return { type: typeof schema.literal, ...(isOutput && { const: schema.literal }) };
     case 'array':
       return { type, items: below(schema.item) };
     case 'record':
@@ -109,4 +125,8 @@ function ofValibot(schema: Valibot, depth: number): JsonSchema {
     default:
       return /^(string|number|boolean|date|bigint|null)$/.test(type) ? { type } : {};
   }
+}
+
+function mayChangeType({ pipe = [] }: Valibot): boolean {
+  return pipe.slice(1).some(({ kind, type }) => kind === 'schema' || /transform$/.test(type));
 }

@@ -24,7 +24,7 @@ export interface MigrationOptions {
    * does not count. Default 0.
    */
   readonly mayDelete?: number;
-  /** What the table's triggers do. If it has triggers, the node does not start without this. */
+  /** What the table's triggers do. A table with triggers needs this. */
   readonly triggers?: TriggerMode;
 }
 
@@ -42,7 +42,9 @@ const rulesKey = Symbol.for('rxraft.migration');
  *
  * `change` gets a record as it is stored, without the table's `defaults`, and its key. It returns
  * the new record, or null to delete it. The result of the table's last migration gets the
- * `defaults`, and must pass the schema. A test can call the returned function like `change`.
+ * `defaults`, and must pass the schema, which must keep each field that a migration has added. To
+ * check that before the first write, an earlier migration also tries the later ones on its result.
+ * A test can call the returned function like `change`.
  *
  * The leader migrates in batches, and the next leader continues. `onWarning` gets the counts after
  * the first batch, at each later failure, and at the end. After a failure, the leader tries again
@@ -84,20 +86,24 @@ export function migration<Old = any, New = unknown>(
   return Object.assign((old: Old, key: string) => change(old, key), { [rulesKey]: rules });
 }
 
-/** A plain function may delete all records, and fires all triggers. */
+/** A plain function has the rules of `migration(change)`. */
 export function rulesOf(migrate: Migration): MigrationRules {
   const rules = Reflect.get(Object(migrate) as object, rulesKey) as MigrationRules | undefined;
-  return rules ?? { change: migrate, mayDelete: Infinity, triggers: 'all' };
+  return rules ?? { change: migrate, mayDelete: 0, triggers: undefined };
 }
 
-/** Throws a ConfigError if a migration of this table does not say what its triggers do. */
+/**
+ * Throws a ConfigError if a migration of this table does not say what its triggers do. A plain
+ * function may have run before it needed that option, so it fails only when it gets a record.
+ */
 export function requireTriggerModes(tables: TableDefinitions, table: string): void {
   for (const [name, migrate] of Object.entries(tables[table]?.migrations ?? {})) {
-    if (rulesOf(migrate).triggers !== undefined) continue;
-    throw new ConfigError(
-      `migration ${name} of ${table}`,
-      "the table has triggers, so add the option triggers: 'none' if only the shape changes, " +
-        "'writes' to keep their results right without scheduling anything, or 'all'",
-    );
+    const { change, triggers } = rulesOf(migrate);
+    if (triggers !== undefined || change === migrate) continue;
+    throw new ConfigError(`migration ${name} of ${table}`, triggerModeAdvice);
   }
 }
+
+export const triggerModeAdvice: string =
+  "the table has triggers, so add the option triggers: 'none' if only the shape changes, " +
+  "'writes' to keep their results right without scheduling anything, or 'all'";

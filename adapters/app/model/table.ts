@@ -42,7 +42,7 @@ type WithDefaults<Row, Fields> = Row & {
 export type IndexDefinition<Field = string> =
   readonly Field[] | { readonly unique: readonly Field[] };
 
-/** What `migration` returns. A plain function may delete any record, and fires all triggers. */
+/** What `migration` returns, or a plain function, which has the rules of `migration(change)`. */
 export type Migration = (old: never, key: string) => unknown;
 
 export interface TableDefinition<
@@ -61,7 +61,11 @@ export interface TableDefinition<
    * waits for the index.
    */
   readonly indexes: Indexes;
-  /** Reads and indexes see these values for records that lack the field. */
+  /**
+   * Reads and indexes see these values for records that lack the field. They also see the top-level
+   * defaults of a schema of zod or valibot, unless those are functions. The read of a record that
+   * lacks any other required field throws a TypeError.
+   */
   readonly defaults?: Defaults;
   /** Each runs once for all records, in this order. Add new ones at the end, and keep all names. */
   readonly migrations: Readonly<Record<string, Migration>>;
@@ -179,22 +183,20 @@ export interface TableWriter<Row> {
    * Adds the record, or replaces it as a whole. Throws a Refused with the code `duplicate` if
    * another record has the same values in a unique index.
    *
-   * It stores the output of the table's schema, so a transform in that schema runs again at each
-   * write. Put transforms into the schemas of inputs instead.
+   * It stores the output of the table's schema, and throws a TypeError if that schema would change
+   * its own output. So a table's schema can trim a text, but it can't turn euros into cents.
    */
   set(key: string, record: Row): void;
   /** Deletes the record. Returns false if there is no such record. */
   delete(key: string): boolean;
   /**
-   * Changes these top-level fields, and keeps the others as they are stored. Throws a Refused with
+   * Changes these top-level fields, and keeps the others. Throws a Refused with
    * the code `missing` if there is no such record, or `duplicate` as `set` does.
    *
    *     db.seats.patch('A1', { isPaid: true, heldUntil: undefined });
    *
    * - `undefined` removes an optional field. A value for a field that the schema lacks is an error.
-   * - The schema checks the whole record. But `patch` stores only the fields that you name, and
-   *   missing fields that the schema fills in. So use `set` if the schema computes one field from
-   *   another, or does not accept its own output.
+   * - The schema checks the whole record, and may fill in or compute other fields.
    * - A field that the schema kept before the patch, and drops after it, is removed. If only the
    *   option `link` of a union has a `token`, `patch(id, { access: 'private' })` removes the token.
    *   A strict schema refuses that patch, unless the patch also has `token: undefined`.
