@@ -1,7 +1,7 @@
 /** Migrations that take long, fail or fill the store, and rolling deploys with them. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { defineApp, table } from '../../adapters/app/index.js';
+import { defineApp, migration, table } from '../../adapters/app/index.js';
 import { CodeRunner } from '../../adapters/app/leader/code-runner.js';
 import { RanTooLong } from '../../adapters/app/run/run-limit.js';
 import type { AppClusterOptions } from '../../adapters/testing/app-cluster.js';
@@ -10,7 +10,10 @@ import { SteppedCluster, upTo } from './stepped-cluster.js';
 type Migrate = (old: string, key: string) => string | null;
 
 function version(change?: Migrate) {
-  const rows = table(z.string(), change && { migrations: { change } });
+  const rows = table(
+    z.string(),
+    change && { migrations: { change: migration(change, { mayDelete: Infinity }) } },
+  );
   const tables = { rows, files: table(z.string()) };
   const { command, app } = defineApp({ user: z.string(), tables });
   return app({

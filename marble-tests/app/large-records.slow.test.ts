@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { Admin } from '../../adapters/app/admin/admin.js';
 import { browse } from '../../adapters/app/admin/dashboard/browse.js';
 import type { AppState } from '../../adapters/app/data/app-state.js';
-import { defineApp, table } from '../../adapters/app/index.js';
+import { defineApp, migration, table } from '../../adapters/app/index.js';
 import type { Sessions } from '../../adapters/app/live/sessions.js';
 import { keyOf } from '../../adapters/store/index.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
@@ -14,7 +14,10 @@ const keys = upTo(12).map((n) => `${10 + n}`);
 const maxRecords = 4;
 
 function version(change?: (old: string) => string | null) {
-  const files = table(z.string(), change && { migrations: { change } });
+  const files = table(
+    z.string(),
+    change && { migrations: { change: migration(change, { mayDelete: Infinity }) } },
+  );
   const { command, app } = defineApp({ user: z.string(), tables: { files } });
   return app({
     add: command.internal(z.string(), ({ db }, key) => db.files.set(key, 'x'.repeat(1_000_000))),

@@ -4,7 +4,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { Admin } from '../../adapters/app/admin/admin.js';
 import { answerApp } from '../../adapters/app/admin/dashboard/answers.js';
-import { defineApp, table } from '../../adapters/app/index.js';
+import { defineApp, migration, table } from '../../adapters/app/index.js';
 import type { Sessions } from '../../adapters/app/live/sessions.js';
 import { plainValues } from '../../adapters/app/model/users.js';
 import { toBytes } from '../../adapters/store/index.js';
@@ -127,12 +127,13 @@ it('logs exact counts and its first revision, across failovers and restarts', as
   const { cluster, logged } = await filled(900);
   const lastWrite = (await cluster.settle(cluster.admin.get('rows', '1000')))?.revision ?? NaN;
   let runs = 0;
-  const thirds = ({ n }: Row): Row | null => {
+  const change = ({ n }: Row): Row | null => {
     runs += 1;
     if (runs === 300) cluster.cut$.next([cluster.leading]);
     if (runs === 900) throw new Error('once');
     return n % 3 === 2 ? null : { n: n % 3 === 0 ? n + 1 : n };
   };
+  const thirds = migration(change, { mayDelete: 300 });
   await cluster.failWith({ thirds });
   cluster.cut$.next([]);
   await cluster.deploy(version({ thirds }));

@@ -1,7 +1,7 @@
 /** Programs that change, on data that stays. */
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { defineApp, table } from '../../adapters/app/index.js';
+import { defineApp, migration, table } from '../../adapters/app/index.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 const Row = z.object({ n: z.number() });
@@ -50,7 +50,7 @@ it('gets new code, a table and an index in a rolling deploy, and keeps its recor
     expect(await cluster.settle(node.read((db) => db.rows.byN().count()))).toBe(3 + at);
   }
   const all = await cluster.settle(cluster.node('b').command.all());
-  expect(all).toEqual([0, [{ n: 2, note: 'new' }, { n: 8 }, { n: 9 }]]);
+  expect(all).toEqual([0, [2, 8, 9].map((n) => ({ n, note: 'new' }))]);
 });
 
 it('shows the duplicates below a new unique index, and allows no more', async () => {
@@ -91,7 +91,7 @@ it('migrates each record once, through a failover between batches and a restart'
 
 it('runs two migrations in a row, and checks only the last shape', async () => {
   const { cluster, all } = await filled([0, 1, 2]);
-  const toText = ({ n }: Row) => (n === 1 ? null : `${n}5`);
+  const toText = migration(({ n }: Row) => (n === 1 ? null : `${n}5`), { mayDelete: 1 });
   await cluster.deploy(
     version({ migrations: { toText, back: (text: string) => ({ n: Number(text) }) } }),
   );

@@ -160,7 +160,7 @@ it.each<[string, Schema, object, (row: Row) => object, object]>([
   ],
   [
     'the fields of items that the schema drops',
-    z.object({ items: Sorted.transform((items) => items.slice(1)) }),
+    z.object({ items: Sorted.transform((items) => items.slice(-1)) }),
     { items: [{ text: 'a' }, c] },
     (row) => row,
     { items: [c] },
@@ -210,6 +210,11 @@ describe('the items of a list with unknown fields', () => {
     expect(found).toEqual({ items: [{ text: 'a', id: 1 }, a] });
   });
 
+  it('fail the write if the schema turns one into another', async () => {
+    const found = await write(next, 'a1,a2:ann', itemsOf('a1,a2:ann'));
+    expect(found).toMatch('would change the field items again');
+  });
+
   it('keep their own while the schema fills in a field, and sorts', async () => {
     const found = await write(byText, 'm:ann', [{ text: 'm', by: 'ann' } as Item, { text: 'l' }]);
     expect(found).toEqual({ items: itemsOf('l,m:ann') });
@@ -218,10 +223,9 @@ describe('the items of a list with unknown fields', () => {
   it.each([
     ['changes and moves one', byText, 'm:ann,p', itemsOf('p, a:ann')],
     ['keeps one of two that look equal', unique, 'a:ann', itemsOf('a:ann,a')],
-    ['turns one into another', next, 'a1,a2:ann', itemsOf('a1,a2:ann')],
     [
       'fills in what tells two apart',
-      (items: Item[]) => items.reverse(),
+      (items: Item[]) => items.sort((x, y) => y.text.localeCompare(x.text)),
       'a:ann',
       [{ text: 'a', by: 'ann' }, ...itemsOf('b,a5,c')],
     ],
@@ -308,7 +312,7 @@ it.each([
 
 it('keeps the unknown fields of an item that the schema makes equal to another', async () => {
   const Item = z.object({ text: z.string().trim(), n: z.number().default(0) });
-  const items = [a, { text: 'b', by: 'bob' }];
+  const items = [a, { text: 'b', by: 'bob' }].map((item) => ({ ...item, n: 0 }));
   const found = await after(z.object({ items: z.array(Item) }), { items }, (rows, row) =>
     rows.set('k', { items: [{ ...row.items[0], text: 'b ' }, row.items[1]] }),
   );
@@ -316,8 +320,7 @@ it('keeps the unknown fields of an item that the schema makes equal to another',
 });
 
 describe('patch', () => {
-  const Doubled = z.number().transform((n) => n * 2);
-  const Pair = z.object({ n: Doubled, m: Doubled });
+  const Pair = z.object({ n: z.number(), m: z.number() });
 
   it('stores a missing field that the schema fills in', async () => {
     const schema = z.object({ n: z.number(), m: z.number().default(7) });
@@ -325,9 +328,10 @@ describe('patch', () => {
     expect(found).toEqual({ n: 5, m: 7 });
   });
 
-  it('transforms only the fields that it changes', async () => {
-    const found = await after(Pair, { n: 2, m: 2 }, (rows) => rows.patch('k', { n: 5 }));
-    expect(found).toEqual({ n: 10, m: 2 });
+  it('stores a field that the schema computes from a changed one', async () => {
+    const schema = Pair.transform(({ n }) => ({ n, m: 2 * n }));
+    const found = await after(schema, { n: 2, m: 4 }, (rows) => rows.patch('k', { n: 5 }));
+    expect(found).toEqual({ n: 5, m: 10 });
   });
 
   describe('with a union', () => {
@@ -368,18 +372,22 @@ describe('patch', () => {
       expect(found).toEqual({ doc: { ...kept, access: 'private' } });
     });
 
-    it.each<[string, (items: object[]) => object[]]>([
-      ['moves', (items) => items.reverse()],
-      ['filters', (items) => items.slice(1)],
-    ])('keeps the fields of the items of a list that the new option %s', async (_, change) => {
-      const List = z.array(Token.partial());
-      const to = [{ token: 't' }, {}];
-      const schema = docOf({ to: List }, { to: List.transform(change) });
-      const found = await after(schema, { access: 'link', to }, (rows) =>
-        rows.patch('k', { access: 'private' }),
-      );
-      expect(found).toEqual({ access: 'private', to });
-    });
+    const sizeOf = (item: object): number => Object.keys(item).length;
+    it.each<[string, (items: object[]) => object[], object[]]>([
+      ['moves', (items) => items.sort((x, y) => sizeOf(x) - sizeOf(y)), [{}, { token: 't' }]],
+      ['filters', (items) => items.filter(sizeOf), [{ token: 't' }]],
+    ])(
+      'keeps the fields of the items of a list that the new option %s',
+      async (_, change, left) => {
+        const List = z.array(Token.partial());
+        const to = [{ token: 't' }, {}];
+        const schema = docOf({ to: List }, { to: List.transform(change) });
+        const found = await after(schema, { access: 'link', to }, (rows) =>
+          rows.patch('k', { access: 'private' }),
+        );
+        expect(found).toEqual({ access: 'private', to: left });
+      },
+    );
   });
 
   it.each<[string, object, object, string]>([
@@ -413,7 +421,7 @@ describe('patch', () => {
     const cluster = new SteppedCluster(
       program({ rows }, (db) => {
         db.rows.set('k', { n: 1, m: 2 });
-        expect([db.rows.patch(2).keys(), db.rows.page(4).keys()]).toEqual([['k'], ['k']]);
+        expect([db.rows.patch(1).keys(), db.rows.page(2).keys()]).toEqual([['k'], ['k']]);
       }),
     );
     await cluster.settle(cluster.node('a').command.run());

@@ -44,7 +44,7 @@ async function rehearseApp(data: object, app: App, limit = new RunLimit(noop, un
 }
 
 it('runs triggers, after the migrations of the tables that they use', async () => {
-  const migrated = table(Row, { migrations: { plusOne } });
+  const migrated = table(Row, { migrations: { plusOne: migration(plusOne, { triggers: 'all' }) } });
   const { app, trigger } = defineApp({
     user: z.string(),
     tables: { rows: migrated, limits: migrated },
@@ -58,6 +58,13 @@ it('runs triggers, after the migrations of the tables that they use', async () =
     'plusOne of rows: 1 changed, 0 unchanged, 0 deleted, 2 FAILED',
   ]);
   expect(text).toContain('trigger check: no');
+});
+
+it('fails a record at the migration that adds a field which the schema drops', async () => {
+  const misspelt = (row: Row) => ({ ...row, txet: 'a' });
+  const { reports, text } = await rehearse(rows(2), { migrations: { misspelt, plusOne } });
+  expect(reports[0]?.counts.failed).toBe(2);
+  expect(text).toContain('the schema would drop the field txet');
 });
 
 it.each([

@@ -1,7 +1,14 @@
 /** An app whose orders are written through each door. Each version adds triggers that sum them. */
 import { z } from 'zod';
 import { defineLogin } from '../../adapters/app/auth/index.js';
-import { cron, defineApp, Refused, table, triggerState } from '../../adapters/app/index.js';
+import {
+  cron,
+  defineApp,
+  migration,
+  Refused,
+  table,
+  triggerState,
+} from '../../adapters/app/index.js';
 
 /** `door` names the last writer. The cents are random, so their sum is a checksum. */
 const Order = z.object({ cents: z.number(), door: z.string() });
@@ -48,7 +55,8 @@ interface Program {
 export type Shop = ReturnType<typeof shopApp>;
 
 function tablesOf({ migrations }: Program) {
-  const migrate = (order: Order): Order => (below(4) === 0 ? order : orderBy('a migration'));
+  const change = (order: Order): Order => (below(4) === 0 ? order : orderBy('a migration'));
+  const migrate = migration(change, { triggers: 'all' });
   const steps = Array.from({ length: migrations }, (_, at) => [`step${at}`, migrate] as const);
   return {
     orders: table(Order, { migrations: Object.fromEntries(steps) }),

@@ -49,8 +49,8 @@ class DeletesTooMany extends AppError {
     super(
       codes.limit,
       `it would delete more records than its mayDelete of ${mayDelete}, and has stopped after ` +
-        `deleting ${deleted}, which count. Correct the migration, or raise mayDelete, and restart` +
-        (mayDelete === 0 ? ': write it as migration(change, { mayDelete })' : ''),
+        `deleting ${deleted}, which count. That is an option of migration(). Correct the ` +
+        'migration, or raise mayDelete, and restart',
     );
   }
 }

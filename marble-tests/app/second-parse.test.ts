@@ -1,0 +1,74 @@
+/** A table's schema may change a record only once. */
+import * as v from 'valibot';
+import { expect, it } from 'vitest';
+import { z } from 'zod';
+import { defineApp, table } from '../../adapters/app/index.js';
+import type { Schema } from '../../adapters/app/model/schema.js';
+import { SteppedCluster } from './stepped-cluster.js';
+
+function shop(schema: Schema, migrations = {}) {
+  const tables = { rows: table(schema as Schema<object>, { migrations }) };
+  const { app, command } = defineApp({ user: z.string(), tables });
+  return app({
+    set: command.internal(z.any(), ({ db }, row: object) => db.rows.set('k', row)),
+    patch: command.internal(z.any(), ({ db }, row: object) => db.rows.patch('k', row)),
+  });
+}
+
+const Cents = z.number().transform((euros) => euros * 100);
+const Priced = z.object({ price: Cents });
+const Split = z.string().transform((text) => text.split(','));
+const refusal = 'the schema would change the field price again at each write';
+
+async function stored(schema: Schema, row: object): Promise<unknown> {
+  const cluster = new SteppedCluster(shop(schema));
+  await cluster.codeOf(cluster.node('a').command.set(row));
+  return cluster.reported[0] ?? cluster.select((db) => db.rows.get('k'));
+}
+
+it.each<[string, Schema, object]>([
+  ['zod', Priced, { price: 12 }],
+  [
+    'valibot',
+    v.object({
+      price: v.pipe(
+        v.number(),
+        v.transform((n) => n * 100),
+      ),
+    }),
+    { price: 12 },
+  ],
+  ['a list', z.object({ price: z.array(Cents) }), { price: [12] }],
+  ['a schema that refuses its output', Priced.extend({ tags: Split }), { price: 12, tags: 'a' }],
+])('refuses a transform that would repeat, in %s', async (_, schema, row) => {
+  expect(await stored(schema, row)).toContain(refusal);
+});
+
+it.each<[string, Schema, unknown, unknown]>([
+  ['trim and toLowerCase', z.string().trim().toLowerCase(), ' Ann', 'ann'],
+  ['a coercion', z.coerce.date(), 5, new Date(5)],
+  ['a random default', z.uuid().default(() => crypto.randomUUID()), undefined, expect.any(String)],
+  ['a transform that refuses its output', Split, 'a,b', ['a', 'b']],
+])('stores the output of %s', async (_, schema, given, field) => {
+  expect(await stored(z.object({ field: schema }), { field: given })).toEqual({ field });
+});
+
+it('reads a field that a transform has emptied in a patch', async () => {
+  const note = z.string().transform((text) => text || undefined);
+  const cluster = new SteppedCluster(shop(z.object({ note })));
+  await cluster.settle(cluster.node('a').command.set({ note: 'a' }));
+  await cluster.settle(cluster.node('a').command.patch({ note: '' }));
+  expect(await cluster.select((db) => db.rows.get('k'))).toEqual({});
+});
+
+it('refuses it in a patch, an edit and a migration, and still reads the record', async () => {
+  const cluster = new SteppedCluster(shop(z.unknown()));
+  await cluster.settle(cluster.node('a').command.set({ price: 1200 }));
+  await cluster.codeOf((await cluster.deploy(shop(Priced))).command.patch({ price: 1200 }));
+  const edit = cluster.adminOfB().set('rows', 'k', '{"price":1200}');
+  await expect(cluster.settle(edit)).rejects.toThrow(refusal);
+  expect(await cluster.select((db) => db.rows.get('k'))).toEqual({ price: 1200 });
+  await cluster.deploy(shop(Priced, { keep: (old: object) => old }));
+  await cluster.until(() => cluster.reported.length > 1);
+  expect(cluster.reported.slice(0, 2)).toEqual(Array(2).fill(expect.stringContaining(refusal)));
+});
