@@ -57,17 +57,18 @@ class Compiler {
       .filter(({ isRequired, find }) => isRequired || find !== null);
     if (fields.length === 0) return null;
     return (value) => {
-      if (!isObject(value)) return null;
+      if (typeof value !== 'object' || value === null) return null;
       let gaps: Gap[] | null = null;
       for (const { name, isRequired, isTyped, isInherited, find } of fields) {
-        const part = isInherited && !Object.hasOwn(value, name) ? undefined : value[name];
+        const part =
+          isInherited && !Object.hasOwn(value, name) ? undefined : (value as Fields)[name];
         if (part !== undefined) {
           if (find !== null) gaps = add(gaps, find(part), name);
         } else if (isRequired && (isTyped || !Object.hasOwn(value, name))) {
           gaps = add(gaps, [{ path: [name], isTyped }]);
         }
       }
-      return gaps;
+      return gaps !== null && isObject(value) ? gaps : null;
     };
   }
 
