@@ -20,6 +20,8 @@ export type Version =
       readonly isApp: boolean;
       /** It was written at an unknown time, before the part that the source covers. */
       readonly isFromBase: boolean;
+      /** The value that the key `beside` of the options had with this version, if any. */
+      readonly beside?: Uint8Array;
     }
   /** Versions may be missing here. `isFault`: a file is missing or damaged. */
   | { readonly type: 'gap'; readonly text: string; readonly isFault: boolean };
@@ -28,7 +30,7 @@ export type Version =
 export async function readVersions(
   from: string,
   key: Key,
-  options: PastOptions,
+  options: PastOptions & { readonly beside?: Key | undefined },
   onVersion: (version: Version) => Promise<void> | void,
 ): Promise<Point> {
   const source = await openSource(from, options.onWarning ?? noop);
@@ -41,12 +43,14 @@ export async function readVersions(
     let lastRevision: number | null = null;
     const add = (point: Point, bytes: Uint8Array | null, isFromBase: boolean): void => {
       const value = bytes && new Uint8Array(bytes);
+      const other = options.beside === undefined ? null : replay.store.keys.get(options.beside);
       found.push({
         type: 'version',
         point,
         value,
         isApp: areKeysOfApp(replay.store.keys),
         isFromBase,
+        ...(other && { beside: new Uint8Array(valueOf(other)) }),
       });
       lastRevision = value && point.revision;
     };

@@ -11,7 +11,7 @@ import { addPastOptions, parseMoment } from './past/flags.js';
 import { isFileName, requireOutside } from './past/output-path.js';
 import type { ReaderFlags } from './past/readers.js';
 import { withReader } from './past/readers.js';
-import { ExportedSecrets } from './secret-tables.js';
+import { SecretFilter, secretsHelp } from './secret-tables.js';
 import type { SelectionFlags } from './selection.js';
 import { noTables, parseTables } from './selection.js';
 import { exportSqlite } from './sqlite/export.js';
@@ -23,9 +23,11 @@ For an app, the export shows one moment, and has no timers.
 To export only one table, name it before the file:
   $ rxraft export cards cards.jsonl
 
-The export names the secret tables that it has. To leave them out,
-choose the others:
-  $ rxraft export --sqlite finance.db --tables orders,customers
+Write a file as ./NAME or NAME.jsonl, because a bare word is a table.
+
+The export leaves out each secret table that you do not name, such as the users
+of a login. To move an app, include them, and keep the file private:
+  $ rxraft export --secrets shop.jsonl
 
 For a key-value store, the export has keys, values and expiry. It reads
 in batches, so under writes it does not show one moment. A backup does.
@@ -38,8 +40,7 @@ of intended deletions before the import:
       --since 5734399 > lost.jsonl
   $ rxraft import lost.jsonl --missing --triggers writes
 
-With --from, a bare word is a table, so write a file as ./NAME or NAME.jsonl.
-The records are then as they were stored, without defaults, and unchecked.
+With --from, the records are as they were stored, without defaults, and unchecked.
 Large data needs room in TMPDIR. A killed export leaves a copy of your data in
 TMPDIR/rxraft-past-*, so delete that.
 `;
@@ -66,6 +67,7 @@ export function addExportCommand(program: Command): void {
       ),
     )
     .option('--since <moment>', 'with --deleted: only after this revision or time', parseMoment)
+    .option('--secrets', secretsHelp)
     .option('--hex', 'the prefix is given in hexadecimal')
     .option('--sqlite <file>', 'write a new SQLite database instead')
     .option('--raw', rawHelp)
@@ -90,7 +92,8 @@ export function addExportCommand(program: Command): void {
         store: async (store, secretTables) => {
           if (flags.tables !== undefined) throw new UsageError(noTables);
           if (args.length > 1) throw new UsageError(tooMany);
-          return exportKeys(store, first, flags, new ExportedSecrets(await secretTables()));
+          const secrets = await SecretFilter.of([flags.prefix ?? ''], flags, secretTables);
+          return exportKeys(store, first, flags, secrets);
         },
       });
     });
@@ -100,7 +103,7 @@ async function exportKeys(
   store: KeyReader,
   file: string,
   flags: ExportFlags,
-  secrets: ExportedSecrets,
+  secrets: SecretFilter,
 ): Promise<void> {
   if (flags.from !== undefined && !isFileName(file)) {
     throw new UsageError(`${noTables}, or write a file as ./${file}`);
@@ -111,11 +114,12 @@ async function exportKeys(
   let done = 0;
   async function* pieces(): AsyncGenerator<string> {
     for await (const entries of pagesOf(store, { prefix })) {
-      for (const { key } of entries) secrets.addKey(key);
-      yield entries.map((entry) => `${toJson({ ...entry, revision: undefined })}\n`).join('');
-      done += entries.length;
+      const allowed = entries.filter(({ key }) => secrets.allowsKey(key));
+      yield allowed.map((entry) => `${toJson({ ...entry, revision: undefined })}\n`).join('');
+      done += allowed.length;
     }
   }
-  await writeExport(pieces(), file, () => `${done.toLocaleString('en-US')} of ${total}`, secrets);
+  await writeExport(pieces(), file, () => `${done.toLocaleString('en-US')} of ${total}`);
   process.stderr.write(`Exported ${keyCount(done)}.\n`);
+  secrets.report();
 }

@@ -3,13 +3,11 @@ import { errorMessage } from '../errors.js';
 import { isStandardOutput, writeOutputFile } from '../server/output-file.js';
 import { writeOutput } from './output.js';
 import { withProgress } from './progress.js';
-import type { ExportedSecrets } from './secret-tables.js';
 
 export async function writeExport(
   pieces: AsyncIterable<string>,
   file: string,
   progress: () => string,
-  secrets: ExportedSecrets,
 ): Promise<void> {
   const isOutput = isStandardOutput(file);
   await withProgress(
@@ -17,12 +15,9 @@ export async function writeExport(
     () => `Exporting: ${progress()}`,
     process.stderr.isTTY && !(isOutput && process.stdout.isTTY),
   ).catch((cause: unknown) => {
-    // Unlike a file, the output keeps the lines before the failure.
-    if (isOutput) secrets.warn();
     const name = isOutput ? 'standard output' : file;
     throw new Error(`the export to ${name} has failed: ${errorMessage(cause)}`, { cause });
   });
-  secrets.warn();
 }
 
 async function print(pieces: AsyncIterable<string>): Promise<void> {

@@ -1,27 +1,57 @@
-/** Names the secret tables that an export contains. */
+/** Keeps the secret tables that a command has not asked for out of its output. */
+import { timersTable } from '../app/data/layout.js';
 import { toKey } from '../store/index.js';
 import type { JsonBytes } from './json.js';
 import { jsonBytes } from './json.js';
 import { printNote } from './past/flags.js';
 
-export class ExportedSecrets {
-  private readonly exported = new Set<string>();
+export interface SecretFlags {
+  readonly secrets?: true;
+}
 
-  constructor(private readonly secretTables: readonly string[]) {}
+export const secretsHelp = 'of an app: include the secret tables, such as those of a login';
 
-  add(table: string): void {
-    if (this.secretTables.includes(table)) this.exported.add(table);
+/** In a list of secret tables, it stands for each table whose name begins with it. */
+export const loginTables = 'auth.';
+
+const advice = 'To get them, name them or add --secrets. A move of the app needs them.';
+
+export class SecretFilter {
+  private readonly leftOut = new Set<string>();
+
+  private constructor(private readonly secretTables: readonly string[]) {}
+
+  /** `prefixes`: those that the command reads. If each begins with `TABLE/`, it names its tables. */
+  static async of(
+    prefixes: readonly string[],
+    { secrets }: SecretFlags,
+    secretTables: () => Promise<readonly string[]>,
+  ): Promise<SecretFilter> {
+    const isAskedFor = secrets ?? prefixes.every((prefix) => prefix.includes('/'));
+    return new SecretFilter(isAskedFor ? [] : await secretTables());
   }
 
-  /** For `--raw`, which exports the keys `TABLE/KEY`. */
-  addKey(key: JsonBytes): void {
+  get hasLeftOut(): boolean {
+    return this.leftOut.size > 0;
+  }
+
+  allows(table: string): boolean {
+    const isOfLogin = this.secretTables.includes(loginTables) && table.startsWith(loginTables);
+    if (!isOfLogin && !this.secretTables.includes(table)) return true;
+    this.leftOut.add(table);
+    return false;
+  }
+
+  /** For stored keys, `TABLE/KEY`. Those of rxraft have copies of secrets, as the timers do. */
+  allowsKey(key: JsonBytes): boolean {
+    if (this.secretTables.length === 0) return true;
     const text = typeof key === 'string' ? key : toKey(jsonBytes.encode(key));
-    this.add(text.split('/', 1)[0] ?? '');
+    return this.allows(text.startsWith('$') ? timersTable : (text.split('/', 1)[0] ?? ''));
   }
 
-  warn(): void {
-    if (this.exported.size === 0) return;
-    const names = [...this.exported].join(', ');
-    printNote(`Warning: keep this export private, because it has secret tables: ${names}.`);
+  /** Prints what was left out, and how to get it. */
+  report(remedy: string = advice): void {
+    if (!this.hasLeftOut) return;
+    printNote(`Left out the secret tables ${[...this.leftOut].join(', ')}. ${remedy}`);
   }
 }

@@ -2,11 +2,12 @@
 import { InvalidArgumentError } from 'commander';
 import { UsageError } from './input.js';
 import { isFileName } from './past/output-path.js';
+import type { SecretFlags } from './secret-tables.js';
 
 /** A prefix of `TABLE/KEY`, or the names of tables in the order of the export. */
 export type Selection = string | readonly string[];
 
-export interface SelectionFlags {
+export interface SelectionFlags extends SecretFlags {
   readonly prefix?: string;
   readonly tables?: readonly string[];
 }

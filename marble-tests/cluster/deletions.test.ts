@@ -1,8 +1,8 @@
 /** `history` of a table, and `export` with `--deleted` and `--tables`, on real archives. */
-import { readdirSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { concatMap, firstValueFrom } from 'rxjs';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { defineApp, migration, table } from '../../adapters/app/index.js';
 import { startApp } from '../../adapters/app/node.js';
@@ -183,30 +183,62 @@ describe('an app', () => {
       },
     );
 
+    const outputOf = async (line: string) => {
+      const file = `out-${readdirSync(folder).length}.db`;
+      const { code, stdout, stderr } = await rxraft(line.replace('DB', file));
+      const text = line.includes('DB') ? readFileSync(join(folder, file), 'latin1') : stdout;
+      return { code, text, stderr };
+    };
+
     it.each([
       'export',
       'export --from gym',
       'export --deleted --from gym',
       'export --raw',
-      'rehearse --app gym.mjs --from gym --export tokens',
+      'export --sqlite DB',
+      'export --raw --sqlite DB',
+      'history --prefix= --from gym',
       ...inCampaign(
-        'export tokens ./tokens',
         'export --raw --from gym',
         'export --raw --deleted --from gym',
+        'export --sqlite DB --from gym',
+        'history --prefix= --raw --from gym',
       ),
-    ])('rxraft %s succeeds, and warns that its output has a secret table', async (line) => {
-      const { code, stderr } = await rxraft(line);
-      expect([code, stderr]).toEqual([0, expect.stringContaining('has secret tables: tokens.\n')]);
+    ])('rxraft %s has the secret table only with --secrets', async (line) => {
+      const { code, text, stderr } = await outputOf(line);
+      expect([code, text.includes('members'), text.includes('tokens')]).toEqual([0, true, false]);
+      expect(text).not.toContain('$requests');
+      expect(stderr).toMatch(/Left out the secret tables .*tokens.* --secrets/);
+      const all = await outputOf(`${line} --secrets`);
+      expect(all.text).toContain('tokens');
+      expect(all.stderr).not.toContain('Left out');
+    });
+
+    it.each(['export --prefix tok', 'list --json'])('rxraft %s leaves it out', async (line) => {
+      const { text, stderr } = await outputOf(line);
+      expect(text).not.toContain('tokens');
+      expect(stderr).toContain('Left out the secret tables tokens.');
     });
 
     it.each([
-      'export --sqlite all.db',
-      'export --raw --sqlite raw.db',
-      'export --sqlite past.db --from gym --tables members,tokens',
-    ])('rxraft %s warns of the secret table', async (line) => {
-      const { code, stderr } = await rxraft(line);
-      expect([code, stderr]).toEqual([0, expect.stringContaining('has secret tables: tokens.\n')]);
+      'export tokens',
+      'export --sqlite DB --from gym --tables members,tokens',
+      'rehearse --app gym.mjs --from gym --export tokens',
+    ])('rxraft %s has the secret table that it names', async (line) => {
+      const { code, text, stderr } = await outputOf(line);
+      expect([code, text.includes('tokens')]).toEqual([0, true]);
+      expect(stderr).not.toContain('Left out');
     });
+
+    it.each(['member', 'auth.sesion', 'member out.jsonl', '--sqlite out.db member'])(
+      'rxraft export %s refuses the unknown table, and writes no file',
+      async (words) => {
+        const before = readdirSync(folder);
+        const { code, stderr } = await rxraft(`export ${words}`);
+        expect([code, readdirSync(folder)]).toEqual([1, before]);
+        expect(stderr).toContain('there is no table');
+      },
+    );
   });
 });
 
@@ -298,26 +330,73 @@ describe('the folder of a node that has no snapshot yet', () => {
   });
 });
 
-it('import warns of a migration only for lines that export --deleted has not checked', async () => {
-  await runGym('cents', false, 'members/ann 1, members/bob 2', 'members/ann');
-  const before = (await rxraft('export --deleted --from cents')).stdout;
-  await runGym('cents', true, 'members/dan 400', 'members/bob');
-  const since = Number(jsonOf(before)[0]?.deletedAt);
-  const after = (await rxraft(`export --deleted --from cents --since ${since}`)).stdout;
-  const plain = (await rxraft('export --from cents')).stdout;
-  const node = startApp(gymOf(true), { ...placeOf('cents'), listen: address });
-  onTestFinished(node.stop);
-  await node.command.write([]);
-  const warningsOf = async (lines: string) => {
-    const { code, stderr } = await rxraft('import --missing', Buffer.from(lines));
-    expect(code).toBe(0);
-    return stderr.match(/passed the migration toCents.*rehearse/g)?.length ?? 0;
-  };
-  expect(recordsOf(after)).toBe('members/bob 200');
-  expect({
-    plain: await warningsOf(plain),
-    before: await warningsOf(before),
-    after: await warningsOf(after),
-    mixed: await warningsOf(after + before + plain),
-  }).toEqual({ plain: 1, before: 1, after: 0, mixed: 1 });
+it('an export of the past leaves out a table that has become secret since', async () => {
+  for (const secret of [false, true]) {
+    const tables = { keys: table(z.int(), { secret }) };
+    const { app, command } = defineApp({ user: z.string(), tables });
+    const write = command.internal(({ db }) => db.keys.set('a', Number(secret)));
+    const node = startApp(app({ write }), { ...placeOf('later'), listen: address });
+    await node.command.write();
+    await node.stop();
+  }
+  const [first] = jsonOf((await rxraft('history keys/a --json --from later')).stdout);
+  const line = `export --from later --at ${Number(first?.revision)}`;
+  expect(await rxraft(line)).toMatchObject({ code: 0, stdout: '' });
+  expect(recordsOf((await rxraft(`${line} --secrets`)).stdout)).toBe('keys/a 0');
+});
+
+describe('a table whose euros a migration has converted to cents', () => {
+  const old = { plain: '', deleted: '', since: 0 };
+  const load = (flags: string, lines: string) => rxraft(`import${flags}`, Buffer.from(lines));
+
+  beforeAll(async () => {
+    await runGym('cents', false, 'members/ann 1, members/bob 2, bookings/a 1', 'members/ann');
+    old.plain = (await rxraft('export --from cents')).stdout;
+    old.deleted = (await rxraft('export --deleted --from cents')).stdout;
+    old.since = Number(jsonOf(old.deleted)[0]?.deletedAt);
+    await runGym('cents', true, 'members/dan 400', 'members/bob, bookings/a');
+    const node = startApp(gymOf(true), { ...placeOf('cents'), listen: address });
+    await node.command.write([]);
+    return () => node.stop();
+  }, 120_000);
+
+  it.each([
+    'export members',
+    'export members --from cents',
+    'export members --deleted --from cents --since SINCE',
+    'list members/ --json',
+  ])('rxraft %s names the migration, and its lines are imported', async (line) => {
+    const { stdout } = await rxraft(line.replace('SINCE', String(old.since)));
+    expect(new Set(jsonOf(stdout).map(({ migrated }) => migrated))).toEqual(new Set(['toCents']));
+    expect(await load(' --missing', stdout)).toMatchObject({ code: 0 });
+  });
+
+  it.each(['members/bob', '--prefix members/b'])(
+    'history %s names it from then on',
+    async (key) => {
+      const lines = jsonOf((await rxraft(`history ${key} --json --from cents`)).stdout);
+      expect(lines.slice(0, 2).map(({ record, migrated }) => [record, migrated])).toEqual([
+        [2, undefined],
+        [200, 'toCents'],
+      ]);
+    },
+  );
+
+  it('import refuses an older file before it writes the lines of any table', async () => {
+    writeFileSync(join(folder, 'old.jsonl'), old.plain);
+    const { code, stderr } = await rxraft('import old.jsonl --missing');
+    expect([code, (await rxraft('list bookings/')).stdout]).toEqual([1, '']);
+    expect(stderr).toMatch(/line 2: .* --migrated members=toCents\nNothing is imported/);
+    expect((await load('', old.deleted)).stderr).toContain(
+      `--at ${old.since - 1} --export members`,
+    );
+  });
+
+  it('--migrated vouches only for the lines that name no migration', async () => {
+    const line = (migrated?: string) => JSON.stringify({ key: 'eve', record: 500, migrated });
+    const flags = ' members --migrated members=toCents';
+    expect((await load(flags, line('toYen'))).stderr).toContain('has passed the migration toYen');
+    expect((await load(' bookings', line('toYen'))).stderr).toContain('which the app lacks');
+    expect(await load(flags, line())).toMatchObject({ code: 0 });
+  });
 });

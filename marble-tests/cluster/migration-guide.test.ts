@@ -91,8 +91,8 @@ it('a rehearsal shows the mistake, and brings back what its deploy has deleted',
   expect(await type(wayBack.replaceAll('28672', revision))).toEqual([0, 1, 0, 0, 0, 0, 0]);
   expect(printed).not.toHaveBeenCalled();
   const { stderr } = await shell(`rxraft export customers --from archive --at ${revision} |
-    rxraft import --missing`);
-  expect(stderr).toContain('customers has passed the migration addDomain, and import runs none');
+    rxraft import --missing --triggers writes`);
+  expect(stderr).toContain('does not say that it has passed the migration addDomain of customers');
   await last.node.stop();
 });
 

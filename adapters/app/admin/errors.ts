@@ -15,7 +15,7 @@ export const adminCodes = {
   needsRevision: 'rxraft/needs-revision',
   /** `--missing` finds a record that a trigger of the same import may have created. */
   displaced: 'rxraft/displaced',
-  /** A trigger would change a table that the same import has filled. */
+  /** A trigger would change a table that an import has filled. */
   doubling: 'rxraft/doubling',
   /** The schema would drop a field. */
   unknownField: 'rxraft/unknown-field',

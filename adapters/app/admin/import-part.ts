@@ -2,14 +2,17 @@
  * Runs the triggers of an import in its mode, and notices where the file and the triggers both
  * write to a table. An import has many parts, so its client carries the `ImportProgress`.
  */
+import type { Key } from '../../store/index.js';
 import { revisionOf } from '../../store/index.js';
-import { keyOfText } from '../data/layout.js';
+import { decodeRecord } from '../data/app-state.js';
+import { keyOfText, ownKeys } from '../data/layout.js';
 import type { TriggerEffect } from '../data/trigger-effects.js';
 import { sumOfEffects } from '../data/trigger-effects.js';
 import type { Draft } from '../leader/draft.js';
 import { isLeftToPass, triggersIn } from '../leader/trigger-entries.js';
 import { withTriggerMode } from '../leader/trigger-modes.js';
 import type { TriggerMode } from '../model/migration.js';
+import { plainValues } from '../model/users.js';
 import { AppError } from '../wire/errors.js';
 import { adminCodes } from './errors.js';
 
@@ -44,10 +47,18 @@ interface Line {
   readonly key: string;
 }
 
+/**
+ * For each table, when an import has last filled it: after the revision that is the value, and up
+ * to the revision of this key. A later import so recognizes the totals that came from a file.
+ */
+const fillKeys = '$imported/';
+
 export class ImportPart {
   progress: ImportProgress;
   private readonly mode: TriggerMode;
   private readonly all: TriggerEffect[] = [];
+  /** The tables whose key in `fillKeys` this part has written. */
+  private readonly marked = new Set<string>();
 
   constructor(
     private readonly draft: Draft,
@@ -66,6 +77,7 @@ export class ImportPart {
   /** Throws what the edit throws, or an AppError. The edit has then written nothing. */
   run(line: Line, edit: () => Outcome): Outcome {
     const { draft, mode } = this;
+    this.requireSameShape(line);
     const { length } = draft.writes;
     const { result, effects, changes } = withTriggerMode(draft, mode, edit);
     const own = keyOfText(`${line.table}/${line.key}`);
@@ -76,7 +88,10 @@ export class ImportPart {
     }
     const others = changes.filter(({ key }) => key !== own);
     const filled = others.find(({ table }) => table !== line.table && this.isFilled(table));
-    const refusal = this.refusePass(line) ?? (filled && doublingOf(line.table, filled.table));
+    const refusal =
+      this.refusePass(line) ??
+      (filled && doublingOf(line.table, filled.table)) ??
+      this.refuseImported(line, others, length);
     if (refusal !== undefined) {
       draft.undo(length);
       throw refusal;
@@ -87,7 +102,52 @@ export class ImportPart {
       if (isNew) this.note('created', table);
     }
     this.all.push(...effects);
+    this.markFilled(line);
     return result;
+  }
+
+  /** The client has compared its lines with the migrations that the table had at the start. */
+  private requireSameShape({ table }: Line): void {
+    const stored = this.draft.current(ownKeys.migrations + table);
+    if (stored === null || revisionOf(stored) <= this.progress.revision) return;
+    const text = `a migration has run in ${table} during this import: begin the import again`;
+    throw new AppError(adminCodes.conflict, text);
+  }
+
+  /** If triggers change the table, too, a revision does not show which records came from lines. */
+  private markFilled({ table }: Line): void {
+    const { draft, marked, progress } = this;
+    const key = fillKeys + table;
+    if (progress.changed.includes(table)) {
+      if (draft.current(key) !== null) draft.write(key, null);
+    } else if (!marked.has(table) && draft.state.triggers.declared.length > 0) {
+      draft.put(key, plainValues.encode(progress.revision));
+      marked.add(table);
+    }
+  }
+
+  /**
+   * The loss of a record changes its totals. So a total that is still as a file had it has lost
+   * nothing. `kept`: the number of writes before the line.
+   */
+  private refuseImported(
+    line: Line,
+    others: readonly { readonly table: string; readonly key: Key }[],
+    kept: number,
+  ): AppError | undefined {
+    if (this.mode !== 'writes') return undefined;
+    for (const { table, key } of others) {
+      const fill = this.draft.current(fillKeys + table);
+      if (fill === null) continue;
+      const { before } = [...this.draft.changesAfter(kept)].find((each) => each.key === key) ?? {};
+      // A write that is not applied yet has the revision 0.
+      const revision = before ? revisionOf(before) || Infinity : 0;
+      const last = revisionOf(fill) || Infinity;
+      if (revision > (decodeRecord(fill) as number) && revision <= last) {
+        return doublingOf(line.table, table);
+      }
+    }
+    return undefined;
   }
 
   /** A repeated import with `--missing` stores nothing in the tables that it has filled before. */
@@ -134,8 +194,9 @@ export class ImportPart {
 function doublingOf(table: string, other: string): AppError {
   return new AppError(
     adminCodes.doubling,
-    `its triggers would change ${other}, which this import has filled, so a total could count ` +
-      `the record twice. Do not repeat this command. If the file's records of ${other} come from ` +
-      `the same moment of this app, they include ${table}: import the rest with --triggers none`,
+    `its triggers would change ${other}, which an import has filled, so a total could count the ` +
+      `record twice. If those records of ${other} include ${table}, import the rest with ` +
+      '--triggers none. If the triggers must change them, as orders reduce an opening stock, ' +
+      'use --triggers all',
   );
 }

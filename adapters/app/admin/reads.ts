@@ -15,10 +15,11 @@ import {
 } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { decodeRecord } from '../data/app-state.js';
-import { keyOfText, ownKeys, textOfKey, timersTable } from '../data/layout.js';
+import type { MigrationProgress } from '../data/indexes.js';
+import { keyOfText, textOfKey, timersTable } from '../data/layout.js';
 import { withDefaults } from '../data/rows.js';
 import { AppError, codes } from '../wire/errors.js';
-import { awaitedMigration } from '../leader/migration-progress.js';
+import { awaitedMigration, passedMigrations } from '../leader/migration-progress.js';
 import type { Runtime } from '../run/runtime.js';
 import type { FoundRecord } from './checks.js';
 import { faultOf, importFaultOf } from './checks.js';
@@ -33,8 +34,8 @@ export interface TableSummary {
   /** The table is secret, and the operator is no admin. */
   readonly isLocked?: true;
   readonly lastMigration?: string;
-  /** After this revision, all its records have passed `lastMigration`. */
-  readonly migratedAt?: number;
+  /** Those before `lastMigration`. */
+  readonly earlierMigrations?: readonly string[];
   /** A presence keeps records in it. */
   readonly hasPresence?: true;
   /** Their names, if it has any. */
@@ -52,6 +53,8 @@ export interface Row {
   /** Its `recordText`, with the defaults of the table. */
   readonly record: string;
   readonly revision: number;
+  /** The last migration that it has passed, if any. */
+  readonly migrated?: string | undefined;
   /** How it breaks the schema. In an export: why an import into an empty table would refuse it. */
   readonly fault: string | null;
 }
@@ -81,6 +84,8 @@ interface ReadingNode {
 
 type Check = (found: FoundRecord) => string | null;
 
+type Progress = ReadonlyMap<string, MigrationProgress>;
+
 const page = { rows: 500, bytes: 256 << 10 };
 
 /** The old records that all exports and watches of a node keep while writes replace them. */
@@ -106,18 +111,18 @@ export function summariesOf(state: AppState, who: Identity): TableSummary[] {
     if (ranges.length === 0) return [];
     const isLocked = !maySeeSecrets(who) && state.secrets.hasTable(table.name);
     const triggers = state.triggers.declared.filter((each) => each.table === table.name);
-    const lastMigration = table.migrations.at(-1)?.[0];
-    const progress =
-      lastMigration !== undefined && state.obstacleOf(table) === null
-        ? state.store.keys.get(ownKeys.migrations + table.name)
-        : null;
+    // The leader may have a newer program than this node.
+    const migrations = state.missingMigration(table)
+      ? state.progressOf(table).names
+      : table.migrations.map(([name]) => name);
+    const lastMigration = migrations.at(-1);
     return {
       name: table.name,
       count: countOf(state, ranges),
       indexes,
       ...(isLocked && { isLocked }),
       ...(lastMigration !== undefined && { lastMigration }),
-      ...(progress !== null && { migratedAt: revisionOf(progress) }),
+      ...(migrations.length > 1 && { earlierMigrations: migrations.slice(0, -1) }),
       ...(triggers.length > 0 && { triggers: triggers.map(({ name }) => name) }),
     };
   });
@@ -149,13 +154,15 @@ export async function* exportRows(
     return countOf(state, ranges);
   });
   const { keys } = state.store;
+  // A leader with a newer program can migrate a table while its frozen records are read.
+  const progress = new Map(state.indexes.progress);
   const frozen = ranges.map((range) => new FrozenRange(keys, range, maxKeptBytes));
   const release = (): void => frozen.forEach((range) => range.release());
   const dropped = state.store.dropped$.subscribe(release);
   try {
     for (const range of frozen) {
       for (let records = state.read(() => nextOf(range)); records.length > 0;) {
-        const rows = state.read(() => firstRows(node, records, page.rows, importFaultOf));
+        const rows = state.read(() => firstRows(node, records, page.rows, importFaultOf, progress));
         yield { rows, total, revision };
         await new Promise((resolve) => node.scheduler.schedule(resolve));
         records =
@@ -195,13 +202,14 @@ export function firstRows(
   records: Iterable<StoredRecord>,
   limit: number = page.rows,
   check: Check = ({ table, record }) => faultOf(table, record),
+  progress: Progress = state.indexes.progress,
 ): Row[] {
   const rows: Row[] = [];
   const stop = runLimit.watch('the schema of a table', () => {
     const slice = new TimeSlice(scheduler);
     let bytes = 0;
     for (const record of records) {
-      rows.push(rowOf(state, record, check));
+      rows.push(rowOf(state, record, check, progress));
       bytes += record.length;
       if (rows.length >= limit || bytes > page.bytes || slice.isOver) return;
     }
@@ -210,25 +218,34 @@ export function firstRows(
   return rows;
 }
 
+/** The last migration that the record with this key has passed. */
+export function lastPassed(
+  progress: MigrationProgress | undefined,
+  key: string,
+): string | undefined {
+  return progress?.names[passedMigrations(progress, key) - 1];
+}
+
 /** Records outlast the definition of their table. */
-function rowOf(state: AppState, stored: StoredRecord, check: Check): Row {
+function rowOf(state: AppState, stored: StoredRecord, check: Check, progress: Progress): Row {
   const path = textOfKey(keyOf(stored));
   const table = path.slice(0, path.indexOf('/'));
   const layout = state.tables.get(table);
   const key = path.slice(table.length + 1);
+  const migrated = layout?.ignoresMigrations ? undefined : lastPassed(progress.get(table), key);
   const awaited = layout && awaitedMigration(state, layout, key);
   if (awaited !== undefined) {
     // A migration gets it without the defaults.
     const record = recordText(decodeRecord(stored));
     const fault = `the record has its shape before the migration ${awaited}`;
-    return { table, key, record, revision: revisionOf(stored), fault };
+    return { table, key, record, revision: revisionOf(stored), migrated, fault };
   }
   const value = layout ? withDefaults(layout, decodeRecord(stored)) : decodeRecord(stored);
   const record = recordText(value);
   const fault = layout
     ? check({ state, table: layout, key, record: value })
     : 'the app does not define this table';
-  return { table, key, record, revision: revisionOf(stored), fault };
+  return { table, key, record, revision: revisionOf(stored), migrated, fault };
 }
 
 function countOf({ store }: AppState, ranges: readonly Range[]): number {

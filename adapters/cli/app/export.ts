@@ -8,7 +8,7 @@ import { InputError } from '../input.js';
 import type { PastFlags } from '../past/flags.js';
 import { printNote } from '../past/flags.js';
 import { isFileName, requireOutside } from '../past/output-path.js';
-import { ExportedSecrets } from '../secret-tables.js';
+import { SecretFilter } from '../secret-tables.js';
 import type { SelectionFlags } from '../selection.js';
 import { prefixesOf, selectionOf } from '../selection.js';
 import type { RecordReader } from './reader.js';
@@ -21,16 +21,14 @@ export async function exportRecords(
   words: readonly [string, string | undefined],
   flags: PastFlags & SelectionFlags,
 ): Promise<void> {
-  const { selection, file } = await selectionOf(words, flags, (word) =>
-    isTable(records, word, flags),
-  );
+  const { selection, file } = await selectionOf(words, flags, (word) => isTable(records, word));
   await requireOutside(file, flags.from);
-  const secrets = new ExportedSecrets(await records.secretTables());
+  const secrets = await SecretFilter.of(prefixesOf(selection), flags, () => records.secretTables());
   const seen = { done: 0, total: 0, revision: 0, faults: 0 };
   const named: string[] = [];
   async function* pieces(): AsyncGenerator<string> {
-    for await (const { rows, total, revision } of records.export(selection)) {
-      for (const { table } of rows) secrets.add(table);
+    for await (const { rows: all, total, revision } of records.export(selection)) {
+      const rows = all.filter(({ table }) => secrets.allows(table));
       yield rows.map(lineOf).join('');
       const bad = rows.filter(({ fault }) => fault !== null);
       named.push(...bad.slice(0, maxNamedFaults - named.length).map(faultLine));
@@ -40,16 +38,18 @@ export async function exportRecords(
   }
   const progress = (): string =>
     `${seen.done.toLocaleString('en-US')} of ${recordCount(seen.total)}`;
-  await writeExport(pieces(), file, progress, secrets).catch((error: unknown) => {
+  await writeExport(pieces(), file, progress).catch((error: unknown) => {
     const { cause } = error as Error;
     if (!(cause instanceof AppError) || cause.code !== adminCodes.missing) throw error;
-    throw new InputError(cause.message, { cause });
+    const hint = file === '-' && flags.tables === undefined ? '. Write a file as ./NAME' : '';
+    throw new InputError(cause.message + hint, { cause });
   });
   const target = isStandardOutput(file) ? '' : ` to ${file}`;
-  const scope = selection === '' ? ' of all tables' : '';
+  const scope = selection === '' && !secrets.hasLeftOut ? ' of all tables' : '';
   process.stderr.write(
     `Exported ${recordCount(seen.done)}${scope} at revision ${seen.revision}${target}.\n`,
   );
+  secrets.report();
   if (seen.done > 0 && prefixesOf(selection).some((each) => each.startsWith(`${timersTable}/`))) {
     printNote('An import would refuse timers: schedule them with a command of your app.');
   }
@@ -60,10 +60,7 @@ export async function exportRecords(
   );
 }
 
-/** Past data lacks the empty tables, so there a file must be written as one. */
-async function isTable(records: RecordReader, word: string, { from }: PastFlags): Promise<boolean> {
-  if (from !== undefined && !isFileName(word)) return true;
-  if ((await records.tables()).some(({ name }) => name === word)) return true;
-  if (!isFileName(word)) printNote(`Warning: there is no table ${word}, so it is taken as a file.`);
-  return false;
+/** A file must be written as one, so that a misspelt table is refused. */
+async function isTable(records: RecordReader, word: string): Promise<boolean> {
+  return !isFileName(word) || (await records.tables()).some(({ name }) => name === word);
 }

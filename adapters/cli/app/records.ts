@@ -8,6 +8,7 @@ import { textOf } from '../../codec/file-text.js';
 import type { ClientFlags } from '../client-commands.js';
 import { InputError, UsageError } from '../input.js';
 import { writeOutput } from '../output.js';
+import { SecretFilter } from '../secret-tables.js';
 import { AdminClient } from './admin-client.js';
 import type { ReadFlags, RecordReader } from './reader.js';
 import { liveRecords } from './reader.js';
@@ -73,6 +74,7 @@ export async function listRecords(
   flags: ListFlags,
 ): Promise<void> {
   const plain = (row: Row): string => `${pathOf(row)}${flags.values ? `\t${row.record}` : ''}\n`;
+  const secrets = await SecretFilter.of([prefix], {}, () => records.secretTables());
   let after: string | undefined;
   for (let limit = flags.limit ?? Number.MAX_SAFE_INTEGER; limit > 0;) {
     const { rows, total } = await records.list(prefix, { after, limit, isReversed: flags.reverse });
@@ -81,10 +83,13 @@ export async function listRecords(
       return;
     }
     const last = rows.at(-1);
-    if (!last || !(await writeOutput(rows.map(flags.json ? lineOf : plain).join('')))) return;
+    if (!last) break;
+    const allowed = rows.filter(({ table }) => secrets.allows(table));
+    if (!(await writeOutput(allowed.map(flags.json ? lineOf : plain).join('')))) return;
     after = `${last.table}/${last.key}`;
-    limit -= rows.length;
+    limit -= allowed.length;
   }
+  secrets.report('To list one, give it as TABLE/.');
 }
 
 async function rowAt(records: RecordReader, place: Place): Promise<Row> {

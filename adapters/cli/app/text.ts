@@ -79,15 +79,23 @@ export function faultLine(row: Row): string {
   return `${pathOf(row)}: ${stripControlChars(row.fault ?? '')}\n`;
 }
 
+type LineFields = Place & Pick<Row, 'record' | 'migrated'>;
+
 /** A line of an export. */
-export function lineOf(row: Place & Pick<Row, 'record'>): string {
+export function lineOf(row: LineFields): string {
   return `{${fieldsOf(row)}}\n`;
 }
 
-export function deletedLineOf(row: Place & Pick<Row, 'record'>, revision: number): string {
+export function deletedLineOf(row: LineFields, revision: number): string {
   return `{${fieldsOf(row)},"deletedAt":${revision}}\n`;
 }
 
-function fieldsOf({ table, key, record }: Place & Pick<Row, 'record'>): string {
-  return `"table":${recordText(table)},"key":${recordText(key)},"record":${record}`;
+/** With its comma. The lines of a table without migrations lack it. */
+export function migratedField(migrated: string | undefined): string {
+  return migrated === undefined ? '' : `,"migrated":${recordText(migrated)}`;
+}
+
+function fieldsOf({ table, key, record, migrated }: LineFields): string {
+  const place = `"table":${recordText(table)},"key":${recordText(key)}`;
+  return `${place},"record":${record}${migratedField(migrated)}`;
 }

@@ -8,6 +8,11 @@ import { readLines } from '../lines.js';
 import type { FileRow, KeyedRecord } from './file-row.js';
 import type { Position } from './position.js';
 
+export interface ExportedRecord extends KeyedRecord {
+  /** The last migration that the record has passed. */
+  readonly migrated?: string | undefined;
+}
+
 const form =
   'write one object per line, with "table", "key" and "record". For plain rows, use ' +
   'rxraft import TABLE FILE --key COLUMN';
@@ -17,6 +22,8 @@ const lineSchema = v.strictObject(
     table: v.optional(text),
     key: text,
     record: v.unknown(),
+    // jq writes null for a field that is missing.
+    migrated: v.nullish(text),
     // `export --deleted` writes it.
     deletedAt: v.optional(v.number(form)),
   },
@@ -33,13 +40,13 @@ export async function* exportLines(
   position: Position,
 ): AsyncGenerator<FileRow> {
   for await (const line of readLines(input)) {
-    const read = (): KeyedRecord => exportedOf(line.text(), table);
+    const read = (): ExportedRecord => exportedOf(line.text(), table);
     if (!line.isBlank) yield { read, bytes: () => line.bytes() };
     position.lastLine = position.line += 1;
   }
 }
 
-function exportedOf(line: string, given: string | undefined): KeyedRecord {
+function exportedOf(line: string, given: string | undefined): ExportedRecord {
   const { success, output, issues } = v.safeParse(lineSchema, jsonOf(line));
   if (!success) {
     const field = v.getDotPath(issues[0])?.slice(0, 40);
@@ -50,7 +57,8 @@ function exportedOf(line: string, given: string | undefined): KeyedRecord {
   if (table !== (output.table ?? table)) {
     throw new InputError(`its "table" is not ${table}: change it, or use rxraft import FILE`);
   }
-  return { table, key: output.key, record: fromTagged(output.record), deletedAt: output.deletedAt };
+  const { key, record, migrated, deletedAt } = output;
+  return { table, key, record: fromTagged(record), migrated: migrated ?? undefined, deletedAt };
 }
 
 function jsonOf(line: string): unknown {

@@ -19,13 +19,13 @@ import { deletedLineOf } from '../app/text.js';
 import { writeExport } from '../export-output.js';
 import { InputError, keyOf, UsageError } from '../input.js';
 import { jsonBytes, toJson } from '../json.js';
-import { ExportedSecrets } from '../secret-tables.js';
+import { SecretFilter } from '../secret-tables.js';
 import type { SelectionFlags } from '../selection.js';
 import { noTables, prefixesOf, selectionOf } from '../selection.js';
 import type { PastFlags } from './flags.js';
 import { printNote, whileReading } from './flags.js';
 import { isFileName, requireOutside } from './output-path.js';
-import { rowOf, secretTablesIn } from './records.js';
+import { newestSecretTables, rowOf } from './records.js';
 import { DeletedShapes } from './shapes.js';
 import type { Spool } from './spool.js';
 import { withSpool } from './spool.js';
@@ -50,22 +50,26 @@ export async function exportDeleted(
   const isRaw = flags.raw ?? hex ?? false;
   await whileReading((options, endProgress) =>
     withSpool(prefixes.length, async (spool) => {
-      const deletions = new Deletions({ prefixes, namesTables, isRaw }, spool);
+      const filterOf = (): Promise<SecretFilter> =>
+        SecretFilter.of(prefixes, flags, () => newestSecretTables(from, options.signal));
+      const deletions = new Deletions({ prefixes, namesTables, isRaw, filterOf }, spool);
       const read = await withChanges(from, { ...options, since, at }, deletions, async (span) => {
         deletions.requireTables(span.store);
         const isNewest = at === undefined || !areKeysOfApp(span.store.keys);
-        return { span, secrets: isNewest ? deletions.checkWith(span.store) : null };
+        if (isNewest) deletions.checkWith(span.store);
+        return { span, isNewest };
       });
-      const secrets =
-        read.secrets ??
-        (await withPast(from, { signal: options.signal }, async ({ store }) =>
+      if (!read.isNewest) {
+        await withPast(from, { signal: options.signal }, async ({ store }) =>
           deletions.checkWith(store),
-        ));
+        );
+      }
       await endProgress();
       printNote(`Read ${from} ${describeChanges(read.span)}.`);
       const summary = counted(deletions.count, 'deletion');
-      await writeExport(spool.read(options.signal), file, () => summary, secrets);
+      await writeExport(spool.read(options.signal), file, () => summary);
       printNote(`Exported ${summary}.`);
+      deletions.secrets?.report();
     }),
   );
 }
@@ -75,13 +79,15 @@ interface Wanted {
   readonly prefixes: readonly Key[];
   readonly namesTables: boolean;
   readonly isRaw: boolean;
+  readonly filterOf: () => Promise<SecretFilter>;
 }
 
 class Deletions implements ChangeReader {
   count = 0;
+  /** Undefined until the data is that of an app. */
+  secrets: SecretFilter | undefined;
   private readonly shapes = new DeletedShapes();
-  /** Of an app: the tables of the lines, and the tables in which a wanted record has changed. */
-  private readonly exported = new Set<string>();
+  /** Of an app: the tables in which a wanted record has changed. */
   private readonly changed = new Set<string>();
 
   constructor(
@@ -99,17 +105,16 @@ class Deletions implements ChangeReader {
 
   async onWrites(writes: readonly Write[], store: Store): Promise<void> {
     const isApp = areKeysOfApp(store.keys);
+    if (isApp) this.secrets ??= await this.wanted.filterOf();
     for (const { point, changes } of writes) {
       for (const { key, old, value } of changes) {
         const group = this.groupOf(key);
         if (isApp) this.changed.add(tableOf(key));
         if (group < 0 || old === null || value !== null) continue;
-        const line =
-          isApp && !this.wanted.isRaw
-            ? this.recordLine(key, old, point)
-            : keyLine(old, point, store);
-        if (line === null) continue;
-        if (isApp) this.exported.add(tableOf(key));
+        const isRecord = isApp && !this.wanted.isRaw;
+        if (isRecord && !this.isRecord(key)) continue;
+        if (this.secrets?.allowsKey(key) === false) continue;
+        const line = isRecord ? this.recordLine(old, point) : keyLine(old, point, store);
         this.count += 1;
         this.spool.add(group, line);
       }
@@ -135,23 +140,23 @@ class Deletions implements ChangeReader {
     }
   }
 
-  /** Takes the newest data, because a table can be migrated or made secret after `--at`. */
-  checkWith({ keys }: Store): ExportedSecrets {
+  /** Takes the newest data, because a table can be migrated after `--at`. */
+  checkWith({ keys }: Store): void {
     this.shapes.requireCurrent(keys);
-    const secrets = new ExportedSecrets(secretTablesIn(keys, this.exported));
-    for (const table of this.exported) secrets.add(table);
-    return secrets;
   }
 
   private groupOf(key: Key): number {
     return this.wanted.prefixes.findIndex((prefix) => key.startsWith(prefix));
   }
 
-  /** Null: it is a key of rxraft. As in any export, timers count only if they are named. */
-  private recordLine(key: Key, old: StoredRecord, { revision }: Point): string | null {
-    const prefix = this.wanted.prefixes[this.groupOf(key)];
-    if (key.startsWith('$') && !prefix?.startsWith(`${timersTable}/`)) return null;
-    const row = rowOf(old);
+  /** False: it is a key of rxraft. As in any export, timers count only if they are named. */
+  private isRecord(key: Key): boolean {
+    const prefix = this.wanted.prefixes[this.groupOf(key)] ?? '';
+    return !key.startsWith('$') || prefix.startsWith(`${timersTable}/`);
+  }
+
+  private recordLine(old: StoredRecord, { revision }: Point): string {
+    const row = rowOf(old, this.shapes);
     this.shapes.add(row, revision);
     return deletedLineOf(row, revision);
   }

@@ -81,7 +81,7 @@ export async function withPastOf<T>(
   );
 }
 
-type ReadOptions = PastOptions & { readonly signal: AbortSignal };
+export type ReadOptions = PastOptions & { readonly signal: AbortSignal };
 
 /** Gives a reader Ctrl-C, and prints its progress and its warnings on standard error. */
 export function whileReading<T>(

@@ -1,18 +1,24 @@
 /** The command `history`: prints the versions of one key or record, or the changes of many. */
 import type { Command } from 'commander';
-import type { ChangeReader, PastOptions, Version } from '../../archive/index.js';
+import type { MigrationProgress } from '../../app/data/indexes.js';
+import { ownKeys } from '../../app/data/layout.js';
+import { plainValues } from '../../app/model/users.js';
+import type { ChangeReader, Version } from '../../archive/index.js';
 import { counted, printable } from '../../codec/text.js';
 import type { Key, Store } from '../../store/index.js';
 import { areKeysOfApp, onlyKey, toBytes, toKey, withPrefix } from '../../store/index.js';
 import { rawHelp } from '../app/find-app.js';
 import { InputError, keyOf, UsageError } from '../input.js';
 import { writeOutput } from '../output.js';
-import type { PastFlags } from './flags.js';
+import type { SecretFlags } from '../secret-tables.js';
+import { SecretFilter, secretsHelp } from '../secret-tables.js';
+import type { PastFlags, ReadOptions } from './flags.js';
 import { atHelp, fromHelp, parseMoment, parseSource, printNote, whileReading } from './flags.js';
 import type { LineFlags } from './history-lines.js';
 import { historyLine, isKeyOfRecord } from './history-lines.js';
+import { PastProgress } from './progress.js';
 
-interface HistoryFlags extends PastFlags, LineFlags {
+interface HistoryFlags extends PastFlags, LineFlags, SecretFlags {
   readonly from: string;
   readonly prefix?: string;
 }
@@ -31,7 +37,8 @@ A time can't separate the writes of one millisecond.
 
 The time is "earlier" for a version from a snapshot, and "unknown" if the log
 has none. With --json, a line has time, revision, and one of record, value and
-"deleted":true. The exit code is 1 if the key has no version.
+"deleted":true. As in an export, "migrated" is a record's last migration.
+The exit code is 1 if the key has no version.
 `;
 
 export function addHistoryCommand(program: Command): void {
@@ -44,6 +51,7 @@ export function addHistoryCommand(program: Command): void {
     .option('--at <moment>', `end at ${atHelp}`, parseMoment)
     .option('--prefix <text>', 'all keys that begin with this')
     .option('--json', 'print a line of JSON for each')
+    .option('--secrets', secretsHelp)
     .option('--raw', rawHelp)
     .option('--hex', 'the key is given in hexadecimal')
     .addHelpText('after', help)
@@ -80,10 +88,13 @@ async function printVersions(key: Key, mayBeTable: boolean, flags: HistoryFlags)
     }
     seen.versions += 1;
     seen.isApp = version.isApp;
-    await print(historyLine({ ...version, key, showsKey: false }, flags));
+    const stored = version.isApp && version.beside ? plainValues.decode(version.beside) : undefined;
+    const progress = stored as MigrationProgress | undefined;
+    await print(historyLine({ ...version, key, showsKey: false, progress }, flags));
   };
+  const beside = ownKeys.migrations + tableOf(key);
   const point = await reading((options) =>
-    readVersions(from, key, { ...options, at }, onVersion),
+    readVersions(from, key, { ...options, at, beside }, onVersion),
   ).catch((error: unknown) => {
     if (error instanceof OutputClosed && seen.faults > 0) return null;
     throw error;
@@ -105,37 +116,55 @@ async function printChanges(start: Key, flags: HistoryFlags): Promise<void> {
   const { describeChanges, withChanges } = await import('../../archive/index.js');
   const isPrefix = ({ keys }: Store): boolean =>
     flags.prefix !== undefined || (!flags.hex && start.endsWith('/') && areKeysOfApp(keys));
+  const { newestSecretTables } = await import('./records.js');
+  const followed = new PastProgress();
+  let secrets: SecretFilter | undefined;
   let count = 0;
-  const reader: ChangeReader = {
-    isWanted: (key) => key.startsWith(start),
-    onWrites: (writes, store) => {
+  const readerOf = ({ signal }: ReadOptions): ChangeReader => ({
+    begin: ({ keys }) => void (areKeysOfApp(keys) && followed.begin(keys)),
+    isWanted: (key) => key.startsWith(start) || key.startsWith(ownKeys.migrations),
+    onWrites: async (writes, store) => {
       const [isApp, showsKey] = [areKeysOfApp(store.keys), isPrefix(store)];
+      if (isApp && showsKey) {
+        secrets ??= await SecretFilter.of([start], flags, () => newestSecretTables(from, signal));
+      }
       // Each command of an app changes keys of rxraft.
       const showsAll = !isApp || start !== '' || (flags.raw ?? flags.hex);
-      const lines = writes.flatMap(({ point, changes }) =>
-        changes
+      const lines = writes.flatMap(({ point, changes }) => {
+        if (isApp) for (const change of changes) followed.follow(change);
+        return changes
+          .filter(({ key }) => key.startsWith(start))
           .filter(({ key }) => (showsKey ? showsAll || isKeyOfRecord(key) : key === start))
-          .map(({ key, value }) => historyLine({ key, showsKey, point, value, isApp }, flags)),
-      );
+          .filter(({ key }) => secrets?.allowsKey(key) ?? true)
+          .map(({ key, value }) => {
+            const progress = followed.byTable.get(tableOf(key));
+            return historyLine({ key, showsKey, point, value, isApp, progress }, flags);
+          });
+      });
       count += lines.length;
       return print(lines.join(''));
     },
-  };
+  });
   await reading((options) =>
-    withChanges(from, { ...options, since, at }, reader, async (span) => {
+    withChanges(from, { ...options, since, at }, readerOf(options), async (span) => {
       const range = isPrefix(span.store) ? withPrefix(start) : onlyKey(start);
       printNote(`Read ${from} ${describeChanges(span)}: ${counted(count, 'change')}.`);
+      secrets?.report('To get them, name them or add --secrets.');
       if (count === 0 && span.store.keys.count(range) === 0) throw notFound(start);
     }),
   );
 }
 
-function reading<T>(read: (options: PastOptions) => Promise<T>): Promise<T> {
+function reading<T>(read: (options: ReadOptions) => Promise<T>): Promise<T> {
   return whileReading(read, process.stderr.isTTY && !process.stdout.isTTY);
 }
 
 async function print(lines: string): Promise<void> {
   if (lines !== '' && !(await writeOutput(lines))) throw new OutputClosed();
+}
+
+function tableOf(key: Key): string {
+  return key.split('/', 1)[0] ?? '';
 }
 
 function notFound(key: Key): InputError {

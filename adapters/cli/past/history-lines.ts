@@ -1,10 +1,13 @@
 /** The lines of `history`, as text or as JSON. */
+import { lastPassed } from '../../app/admin/reads.js';
 import { recordText } from '../../app/admin/record-text.js';
+import type { MigrationProgress } from '../../app/data/indexes.js';
 import { textOfKey, timersTable } from '../../app/data/layout.js';
 import { plainValues } from '../../app/model/users.js';
 import type { Point } from '../../archive/index.js';
 import type { Key } from '../../store/index.js';
 import { toBytes } from '../../store/index.js';
+import { migratedField } from '../app/text.js';
 import { jsonBytes, toJson, toText } from '../json.js';
 
 export interface LineFlags {
@@ -22,6 +25,8 @@ export interface Written {
   readonly value: Uint8Array | null;
   readonly isApp: boolean;
   readonly isFromBase?: boolean;
+  /** Of its table, after this revision. */
+  readonly progress?: MigrationProgress | undefined;
 }
 
 export function historyLine(written: Written, flags: LineFlags): string {
@@ -48,9 +53,9 @@ function jsonLine(written: Written, isRecord: boolean): string {
   const place = showsKey ? `,${keyFields(key, isRecord)}` : '';
   const start = `"time":${toJson(timeOf(written))},"revision":${point.revision}${place}`;
   if (value === null) return `{${start},"deleted":true}`;
-  return isRecord
-    ? `{${start},"record":${recordText(plainValues.decode(value))}}`
-    : `{${start},"value":${toJson(jsonBytes.decode(value))}}`;
+  if (!isRecord) return `{${start},"value":${toJson(jsonBytes.decode(value))}}`;
+  const migrated = lastPassed(written.progress, textOfKey(key.slice(key.indexOf('/') + 1)));
+  return `{${start},"record":${recordText(plainValues.decode(value))}${migratedField(migrated)}}`;
 }
 
 /** As in the lines of an export. */

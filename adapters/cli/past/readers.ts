@@ -37,10 +37,11 @@ export async function withReader<T>(flags: ReaderFlags, work: Work<T>): Promise<
     if (await isApp(flags)) return work.app(liveRecords(flags));
     return withStore(flags, (store) => work.store(store, () => liveSecretTables(flags)));
   }
-  const { PastRecords } = await import('./records.js');
+  const { newestSecretTables, PastRecords } = await import('./records.js');
   return withPastOf(from, { at }, async (past, signal) => {
     const { store, point } = past;
-    const records = (): RecordReader => new PastRecords(store.keys, point.revision, signal);
+    const later = at && ((): Promise<string[]> => newestSecretTables(from, signal));
+    const records = (): RecordReader => new PastRecords(store.keys, point.revision, signal, later);
     if (past.isApp && !flags.raw && !flags.hex) return work.app(records());
     const time = at !== undefined && 'time' in at ? at.time : point.time;
     if (time !== null) await expireUntil(time, store, signal);

@@ -5,12 +5,15 @@
 import { setImmediate } from 'node:timers/promises';
 import { adminCodes } from '../../app/admin/errors.js';
 import type { ExportedRows, ListOptions, Row, Rows, TableSummary } from '../../app/admin/reads.js';
+import { lastPassed } from '../../app/admin/reads.js';
 import { recordText } from '../../app/admin/record-text.js';
 import { decodeRecord } from '../../app/data/app-state.js';
 import type { MigrationProgress } from '../../app/data/indexes.js';
 import { keyOfText, ownKeys, textOfKey, timersTable } from '../../app/data/layout.js';
 import { withTimers } from '../../app/data/secrets.js';
 import { AppError } from '../../app/wire/errors.js';
+import { withPast } from '../../archive/index.js';
+import { errorMessage } from '../../errors.js';
 import type { Range, Records, StoredRecord } from '../../store/index.js';
 import {
   allKeys,
@@ -23,9 +26,12 @@ import {
 } from '../../store/index.js';
 import type { RecordReader } from '../app/reader.js';
 import type { Place } from '../app/text.js';
+import { InputError } from '../input.js';
+import { loginTables } from '../secret-tables.js';
 import type { Selection } from '../selection.js';
 import { prefixesOf } from '../selection.js';
 import { printNote } from './flags.js';
+import { PastProgress } from './progress.js';
 
 const page = { rows: 500, bytes: 256 << 10 };
 
@@ -35,15 +41,17 @@ const allTables: Range = { start: withPrefix('$').end, end: allKeys.end };
 export class PastRecords implements RecordReader {
   /** The tables in the middle of a migration that no warning has named yet. */
   private readonly migrating = new Map<string, MigrationProgress>();
+  private readonly progress = new PastProgress();
 
   constructor(
     private readonly keys: Records,
     private readonly revision: number,
     private readonly signal: AbortSignal,
+    /** The tables that are secret at a later moment. */
+    private readonly laterSecrets: () => Promise<string[]> = async () => [],
   ) {
-    for (const record of keys.scan(withPrefix(ownKeys.migrations))) {
-      const progress = decodeRecord(record) as MigrationProgress;
-      const table = keyOf(record).slice(ownKeys.migrations.length);
+    this.progress.begin(keys);
+    for (const [table, progress] of this.progress.byTable) {
       if (progress.next !== null) this.migrating.set(table, progress);
     }
   }
@@ -58,7 +66,7 @@ export class PastRecords implements RecordReader {
 
   async get({ table, key }: Place): Promise<Row | null> {
     const stored = this.keys.get(this.rangeOf(`${table}/`).start + keyOfText(key));
-    return stored && rowOf(stored);
+    return stored && rowOf(stored, this.progress);
   }
 
   async list(prefix: string, options: ListOptions): Promise<Rows> {
@@ -81,7 +89,7 @@ export class PastRecords implements RecordReader {
   }
 
   async secretTables(): Promise<string[]> {
-    return secretTablesIn(this.keys, this.names());
+    return [...secretTablesIn(this.keys, this.names()), ...(await this.laterSecrets())];
   }
 
   private async firstRows(range: Range, options: ListOptions): Promise<Row[]> {
@@ -93,7 +101,7 @@ export class PastRecords implements RecordReader {
     const rows: Row[] = [];
     let bytes = 0;
     for (const record of this.keys.scan(after === undefined ? range : rest, isReversed)) {
-      rows.push(rowOf(record));
+      rows.push(rowOf(record, this.progress));
       bytes += record.length;
       if (rows.length >= Math.min(limit, page.rows) || bytes > page.bytes) break;
     }
@@ -136,21 +144,39 @@ export class PastRecords implements RecordReader {
   }
 }
 
-/** Data of 0.4 has the tables of a login, but no list of secret tables. So those count by name. */
-export function secretTablesIn(keys: Records, tables: Iterable<string>): string[] {
-  if (!areKeysOfApp(keys)) return [];
-  const stored = decodeRecord(keys.get(ownKeys.secrets)) as string[] | undefined;
-  return withTimers(stored ?? [...tables].filter((name) => name.startsWith('auth.')));
+/** A table can become secret after `--at`, so the newest data decides, too. */
+export async function newestSecretTables(from: string, signal: AbortSignal): Promise<string[]> {
+  try {
+    return await withPast(from, { signal }, async ({ store: { keys }, point }) => {
+      const tables = await new PastRecords(keys, point.revision, signal).secretTables();
+      // A table of a login that is empty today may have had records.
+      return keys.get(ownKeys.secrets) === null ? [...tables, loginTables] : tables;
+    });
+  } catch (cause) {
+    const text = "only the newest data says which tables are secret, and it can't be read";
+    throw new InputError(`${text}: name the tables that you need. ${errorMessage(cause)}`, {
+      cause,
+    });
+  }
 }
 
-export function rowOf(stored: StoredRecord): Row {
+/** Data of 0.4 has the tables of a login, but no list of secret tables. So those count by name. */
+function secretTablesIn(keys: Records, tables: Iterable<string>): string[] {
+  if (!areKeysOfApp(keys)) return [];
+  const stored = decodeRecord(keys.get(ownKeys.secrets)) as string[] | undefined;
+  return withTimers(stored ?? [...tables].filter((name) => name.startsWith(loginTables)));
+}
+
+export function rowOf(stored: StoredRecord, { byTable }: PastProgress): Row {
   const path = textOfKey(keyOf(stored));
   const table = path.slice(0, path.indexOf('/'));
+  const key = path.slice(table.length + 1);
   return {
     table,
-    key: path.slice(table.length + 1),
+    key,
     record: recordText(decodeRecord(stored)),
     revision: revisionOf(stored),
+    migrated: lastPassed(byTable.get(table), key),
     fault: null,
   };
 }

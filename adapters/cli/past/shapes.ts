@@ -3,12 +3,11 @@ import { decodeRecord } from '../../app/data/app-state.js';
 import type { MigrationProgress } from '../../app/data/indexes.js';
 import { ownKeys } from '../../app/data/layout.js';
 import { passedMigrations } from '../../app/leader/migration-progress.js';
-import { plainValues } from '../../app/model/users.js';
-import type { Change, Records } from '../../store/index.js';
-import { keyOf, withPrefix } from '../../store/index.js';
+import type { Records } from '../../store/index.js';
 import type { Place } from '../app/text.js';
 import { pathOf } from '../app/text.js';
 import { InputError } from '../input.js';
+import { PastProgress } from './progress.js';
 
 interface Deletion extends Place {
   readonly revision: number;
@@ -16,25 +15,13 @@ interface Deletion extends Place {
   readonly passed: number;
 }
 
-export class DeletedShapes {
-  private readonly progress = new Map<string, MigrationProgress>();
+export class DeletedShapes extends PastProgress {
   /** For each table, the last deletion of a record in its oldest shape. */
   private readonly oldest = new Map<string, Deletion>();
 
-  begin(keys: Records): void {
-    for (const record of keys.scan(withPrefix(ownKeys.migrations))) {
-      this.progress.set(tableOf(keyOf(record)), decodeRecord(record) as MigrationProgress);
-    }
-  }
-
-  /** Call it after the deletions of the same revision, which have the shape before it. */
-  follow({ key, value }: Change): void {
-    if (!key.startsWith(ownKeys.migrations) || value === null) return;
-    this.progress.set(tableOf(key), plainValues.decode(value) as MigrationProgress);
-  }
-
+  /** Call it before `follow` for the same revision, whose deletions have the shape before it. */
   add({ table, key }: Place, revision: number): void {
-    const passed = passedMigrations(this.progress.get(table) ?? { names: [], next: null }, key);
+    const passed = passedMigrations(this.byTable.get(table) ?? { names: [], next: null }, key);
     if (passed > (this.oldest.get(table)?.passed ?? Infinity)) return;
     this.oldest.set(table, { table, key, revision, passed });
   }
@@ -54,8 +41,4 @@ export class DeletedShapes {
       );
     }
   }
-}
-
-function tableOf(progressKey: string): string {
-  return progressKey.slice(ownKeys.migrations.length);
 }

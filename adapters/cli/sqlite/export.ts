@@ -6,13 +6,13 @@ import type { RecordReader } from '../app/reader.js';
 import { recordCount } from '../app/text.js';
 import { UsageError } from '../input.js';
 import type { JsonBytes } from '../json.js';
-import { jsonBytes, toText } from '../json.js';
+import { jsonBytes } from '../json.js';
 import { printNote } from '../past/flags.js';
 import { requireOutside } from '../past/output-path.js';
 import type { ReaderFlags } from '../past/readers.js';
 import { withReader } from '../past/readers.js';
 import { withProgress } from '../progress.js';
-import { ExportedSecrets } from '../secret-tables.js';
+import { SecretFilter } from '../secret-tables.js';
 import type { Selection, SelectionFlags } from '../selection.js';
 import { noTables, prefixesOf } from '../selection.js';
 import type { KeyReader } from '../store.js';
@@ -34,13 +34,15 @@ export async function exportSqlite(
   const prefix = table?.replace(/\/?$/, '/') ?? flags.prefix ?? '';
   await withReader(flags, {
     app: async (records) => {
-      const secrets = new ExportedSecrets(await records.secretTables());
       const selection = flags.tables ?? prefix;
+      const secrets = await SecretFilter.of(prefixesOf(selection), flags, () =>
+        records.secretTables(),
+      );
       await save(file, secrets, (database) => copyRecords(records, selection, database, secrets));
     },
     store: async (store, secretTables) => {
       if ((table ?? flags.tables) !== undefined) throw new UsageError(noTables);
-      const secrets = new ExportedSecrets(await secretTables());
+      const secrets = await SecretFilter.of([prefix], flags, secretTables);
       const start = jsonKey(prefix, flags);
       await save(file, secrets, (database) => copyKeys(store, start, database, secrets));
     },
@@ -50,7 +52,7 @@ export async function exportSqlite(
 /** After each page, `copy` yields what it has written so far, such as `500 keys`. */
 async function save(
   file: string,
-  secrets: ExportedSecrets,
+  secrets: SecretFilter,
   copy: (database: DatabaseSync) => AsyncIterable<string>,
 ): Promise<void> {
   let written = 'nothing';
@@ -62,32 +64,30 @@ async function save(
   } catch (cause) {
     throw new Error(`the export to ${file} has failed: ${errorMessage(cause)}`, { cause });
   }
-  secrets.warn();
   printNote(`Exported ${written} to ${file}.`);
+  secrets.report();
 }
 
 async function* copyRecords(
   records: RecordReader,
   selection: Selection,
   database: DatabaseSync,
-  secrets: ExportedSecrets,
+  secrets: SecretFilter,
 ): AsyncGenerator<string> {
   const tables = new Tables(database, printNote);
   // Creates the empty tables, too.
-  for (const { name, isLocked } of await records.tables()) {
+  for (const { name } of await records.tables()) {
     const isSelected = (prefix: string): boolean =>
       `${name}/`.startsWith(prefix) || prefix.startsWith(`${name}/`);
-    if (!prefixesOf(selection).some(isSelected)) continue;
-    if (isLocked) printNote(`Warning: only an admin can export the secret table ${toText(name)}.`);
-    else tables.table(name);
+    if (prefixesOf(selection).some(isSelected) && secrets.allows(name)) tables.table(name);
   }
   let done = 0;
   for await (const { rows, revision } of records.export(selection)) {
     for (const { table, key, record } of rows) {
-      secrets.add(table);
+      if (!secrets.allows(table)) continue;
       tables.table(table).insert(key, fromTagged(JSON.parse(record)));
+      done += 1;
     }
-    done += rows.length;
     yield `${recordCount(done)} at revision ${revision}`;
   }
 }
@@ -96,17 +96,17 @@ async function* copyKeys(
   store: KeyReader,
   prefix: JsonBytes,
   database: DatabaseSync,
-  secrets: ExportedSecrets,
+  secrets: SecretFilter,
 ): AsyncGenerator<string> {
   database.exec('create table keys (key text primary key, value, revision integer, expiresAt)');
   const insert = database.prepare('insert into keys values (?, ?, ?, ?)');
   let done = 0;
   for await (const entries of pagesOf(store, { prefix })) {
     for (const { key, value, revision, expiresAt } of entries) {
-      secrets.addKey(key);
+      if (!secrets.allowsKey(key)) continue;
       insert.run(textOrBlob(key), textOrBlob(value), revision, timeCell(expiresAt));
+      done += 1;
     }
-    done += entries.length;
     yield keyCount(done);
   }
 }

@@ -11,11 +11,12 @@ import { newFolder } from '../../app/served.js';
 import { freeAddresses } from '../../free-addresses.js';
 
 const cents = table(z.number());
-const { app, trigger } = defineApp({
+const { app, command, trigger } = defineApp({
   user: z.string(),
   tables: { orders: cents, totals: cents, users: cents, wallets: cents, accounts: cents },
 });
 const program = app({
+  reset: command.internal(({ db }) => db.totals.set('all', 0)),
   revenue: trigger('orders', ({ db }, { before = 0, after = 0 }) =>
     db.totals.set('all', (db.totals.get('all') ?? 0) + after - before),
   ),
@@ -38,7 +39,10 @@ async function start() {
   /** Takes lines such as `orders/a=1`, and returns what the command would print. */
   const load = async (lines: string, options: ImportOptions = {}) => {
     const text = lines.replace(/(\w+)\/(\S+)=(\d+) ?/g, '{"table":"$1","key":"$2","record":$3}\n');
-    const job = new RecordImport(client, options);
+    const job = new RecordImport(client, {
+      ...options,
+      tables: await client.ask({ type: 'tables' }),
+    });
     const end = await job.run(Readable.from([Buffer.from(text)])).then(
       () => job.summary,
       (error: unknown) => `FAILS ${(error as Error).message}`,
@@ -52,7 +56,7 @@ it.each([0, 600])('stops before it doubles a total, %i lines later, and again', 
   const { load, total } = await start();
   const between = Array.from({ length: gap }, (_, at) => `wallets/${at}=1 `).join('');
   const file = `totals/all=300 ${between}orders/a=100 orders/b=200`;
-  for (const options of [missing, missing, {}]) {
+  for (const options of [missing, missing, { triggers: 'writes' } as const]) {
     expect(await load(file, options)).toMatch(
       /^FAILS line \d+: orders\/a: .* change totals, .* --triggers none.*\nImported/,
     );
@@ -63,11 +67,10 @@ it.each([0, 600])('stops before it doubles a total, %i lines later, and again', 
   expect(await total()).toBe(300);
 });
 
-it('goes on with --triggers all, which only the stop of the default names', async () => {
+it('goes on with --triggers all, which the stop names', async () => {
   const { load, total } = await start();
   const file = 'totals/all=10 orders/a=1 totals/other=5 orders/b=2 orders/c=4';
-  expect(await load(file)).toMatch(/^FAILS line 2: .* --triggers none\. .* --triggers all\n/);
-  expect(await load(file, { triggers: 'writes' })).toMatch(/^FAILS line 2: .* --triggers none\n/);
+  expect(await load(file, { triggers: 'writes' })).toMatch(/^FAILS line 2: .* --triggers all\n/);
   expect(await total()).toBe(10);
   expect((await load(file, { triggers: 'all' })).split('\n')).toEqual([
     'Triggers wrote to totals 3 times.',
@@ -82,7 +85,7 @@ it.each([0, 600])('adds each order once with --missing --triggers all, after %i'
   const between = Array.from({ length: gap }, (_, at) => `wallets/${at}=1 `).join('');
   const file = `totals/all=10 ${between}orders/a=1 orders/b=2`;
   await load('totals/all=10');
-  expect(await load(file, { isMissingOnly: true })).toMatch(/^FAILS/);
+  expect(await load(file, missing)).toMatch(/^FAILS/);
   for (const count of [2, 0]) {
     const printed = await load(file, { isMissingOnly: true, triggers: 'all' });
     expect(printed).toMatch(new RegExp(`^Imported ${count} records`, 'm'));
@@ -98,16 +101,19 @@ it('still stops at the refusal of a schema with --triggers all', async () => {
 });
 
 it('goes on if the total has lost the records, too, or if the trigger changes nothing', async () => {
-  const { load, total } = await start();
-  await load('totals/old=5 totals/all=0');
+  const { node, load, total } = await start();
+  await load('totals/old=5 totals/all=300');
+  await node.command.reset();
   expect(await load('totals/old=5 totals/all=300 orders/a=300', missing)).toContain('Imported 1');
-  expect(await load('totals/all=300 orders/free=0')).toBe('Imported 2 records');
+  expect(await load('totals/all=300 orders/free=0', { triggers: 'writes' })).toBe(
+    'Imported 2 records',
+  );
   expect(await total()).toBe(300);
 });
 
 it('names a line whose record a trigger of the import has made, and no other', async () => {
   const { node, load } = await start();
-  await load('users/bob=1');
+  await load('users/bob=1', missing);
   const file = 'users/ann=1 users/bob=1 users/cy=1 wallets/ann=701 wallets/bob=5 wallets/cy=0';
   expect(await load(`${file} orders/a=1`, missing)).toMatch(
     /FAILS left out 1 line:\nline 4: wallets\/ann: .*\nImported 3 records/,
@@ -116,7 +122,47 @@ it('names a line whose record a trigger of the import has made, and no other', a
   expect(await node.read((db) => db.wallets.values())).toEqual([701, 0, 0]);
 });
 
-it('warns of a trigger that changes other records of its own table', async () => {
+it.each([{}, { isMissingOnly: true }])(
+  'needs --triggers only for their tables: %j',
+  async (how) => {
+    const { node, load } = await start();
+    expect(await load('wallets/a=1 orders/a=1 wallets/b=1', how)).toMatch(
+      /^FAILS line 2: orders has triggers \(revenue\).* --triggers writes.*\nImported 1 record/,
+    );
+    const rows = { ...how, table: 'orders', rows: { key: 'id' } };
+    expect(await load('{"id":"a","cents":1}', rows)).toContain('orders has triggers');
+    expect(await node.read((db) => [db.orders.count(), db.totals.count()])).toEqual([0, 0]);
+  },
+);
+
+it('does not double a total that an earlier run has imported', async () => {
+  const { node, load, total } = await start();
+  await load('totals/all=300');
+  expect(await load('orders/a=100', missing)).toMatch(/^FAILS line 1: .* change totals, /);
+  await load('orders/a=100 orders/b=200', { triggers: 'none' });
+  expect(await total()).toBe(300);
+
+  // The total has changed since, as by the loss of its orders.
+  await node.command.reset();
+  expect(await load('orders/c=1 orders/d=2', missing)).toContain('Imported 2');
+  expect(await load('orders/e=4', missing)).toContain('Imported 1');
+  expect(await total()).toBe(7);
+});
+
+it('does not double a total in the table that the trigger watches', async () => {
+  const { node, load } = await start();
+  const file = 'accounts/a=700 accounts/a.b=700';
+  for (const options of [missing, missing]) {
+    expect(await load(file, options)).toMatch(/^FAILS line 2: .* change accounts, /);
+  }
+  for (const parts of ['accounts/x.a=1 accounts/x.b=2', 'accounts/x.c=4']) {
+    expect(await load(parts, missing)).not.toContain('FAILS');
+  }
+  expect(await node.read((db) => [db.accounts.get('a'), db.accounts.get('x')])).toEqual([700, 7]);
+});
+
+it('with --triggers all, warns of a trigger that changes other records of its table', async () => {
   const { load } = await start();
-  expect(await load('accounts/a=700 accounts/a.b=700')).toContain('Warning: the file has accounts');
+  const printed = await load('accounts/a=700 accounts/a.b=700', { triggers: 'all' });
+  expect(printed).toContain('Warning: the file has accounts');
 });
