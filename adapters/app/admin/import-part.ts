@@ -2,7 +2,7 @@
  * Runs the triggers of an import in its mode, and notices where the file and the triggers both
  * write to a table. An import has many parts, so its client carries the `ImportProgress`.
  */
-import type { Key } from '../../store/index.js';
+import type { Key, StoredRecord } from '../../store/index.js';
 import { revisionOf } from '../../store/index.js';
 import { decodeRecord } from '../data/app-state.js';
 import { keyOfText, ownKeys } from '../data/layout.js';
@@ -56,6 +56,7 @@ const fillKeys = '$imported/';
 export class ImportPart {
   progress: ImportProgress;
   private readonly mode: TriggerMode;
+  private readonly isFirst: boolean;
   private readonly all: TriggerEffect[] = [];
   /** The tables whose key in `fillKeys` this part has written. */
   private readonly marked = new Set<string>();
@@ -67,6 +68,7 @@ export class ImportPart {
     const { revision } = draft.state.store;
     const none = { revision, stored: [], equal: [], different: [], changed: [], created: [] };
     this.mode = triggers;
+    this.isFirst = progress === undefined;
     this.progress = progress ?? none;
   }
 
@@ -109,7 +111,7 @@ export class ImportPart {
   /** The client has compared its lines with the migrations that the table had at the start. */
   private requireSameShape({ table }: Line): void {
     const stored = this.draft.current(ownKeys.migrations + table);
-    if (stored === null || revisionOf(stored) <= this.progress.revision) return;
+    if (this.isFirst || stored === null || appliedAt(stored) <= this.progress.revision) return;
     const text = `a migration has run in ${table} during this import: begin the import again`;
     throw new AppError(adminCodes.conflict, text);
   }
@@ -139,11 +141,9 @@ export class ImportPart {
     for (const { table, key } of others) {
       const fill = this.draft.current(fillKeys + table);
       if (fill === null) continue;
-      const { before } = [...this.draft.changesAfter(kept)].find((each) => each.key === key) ?? {};
-      // A write that is not applied yet has the revision 0.
-      const revision = before ? revisionOf(before) || Infinity : 0;
-      const last = revisionOf(fill) || Infinity;
-      if (revision > (decodeRecord(fill) as number) && revision <= last) {
+      const { before } = this.draft.changesAfter(kept).find((each) => each.key === key) ?? {};
+      const revision = before ? appliedAt(before) : 0;
+      if (revision > (decodeRecord(fill) as number) && revision <= appliedAt(fill)) {
         return doublingOf(line.table, table);
       }
     }
@@ -189,6 +189,11 @@ export class ImportPart {
     const tables = this.progress[event];
     if (!tables.includes(table)) this.progress = { ...this.progress, [event]: [...tables, table] };
   }
+}
+
+/** A write that is not applied yet has the revision 0, and is later than all others. */
+function appliedAt(stored: StoredRecord): number {
+  return revisionOf(stored) || Infinity;
 }
 
 function doublingOf(table: string, other: string): AppError {

@@ -75,7 +75,10 @@ async function start(program: typeof shop = shop, folder = newFolder()) {
     restFile,
     rest: () => readFileSync(restFile, 'latin1'),
     load: (input: string | Buffer | Readable, options: ImportOptions = {}) =>
-      printed(new RecordImport(client, { isMissingOnly: true, tables, ...options }), input),
+      printed(
+        new RecordImport(client, { isMissingOnly: true, triggers: 'all', tables, ...options }),
+        input,
+      ),
     exported: async () => {
       const all = [];
       for await (const { rows } of client.export('')) all.push(...rows);
