@@ -82,7 +82,8 @@ it.each([
   ['import --key id', 2, 'TABLE FILE'],
   ['get seats', 2, 'TABLE/KEY'],
   ['export seat out.jsonl', 1, 'the app has seats'],
-  ['export nightly', 0, /of all tables at revision \d+ to nightly/],
+  ['export nightly', 1, 'Write a file as ./NAME'],
+  ['export ./nightly', 0, /of all tables at revision \d+ to .\/nightly/],
   ['export seats --prefix seats/A', 0, /at revision \d+ to seats/],
   ['run mine', 1, '--as'],
 ])('rxraft %s exits with %i', async (line, code, output) => {

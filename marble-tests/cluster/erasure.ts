@@ -222,7 +222,7 @@ export function testErasure(kinds: readonly Kind[], more: { readonly onDisk?: tr
       return machine.run?.output.match(/^state .*/gm)?.at(-1) ?? '';
     }
     const timers = kind === 'app' ? "\nrxraft export '$timers'" : '';
-    return machine.sh(`rxraft export${timers}`);
+    return machine.sh(`rxraft export --secrets${timers}`);
   }
 
   async function replaceOnly(kind: Kind, only: Machine): Promise<void> {
