@@ -121,7 +121,9 @@ async function printChanges(start: Key, flags: HistoryFlags): Promise<void> {
   let secrets: SecretFilter | undefined;
   let count = 0;
   const readerOf = ({ signal }: ReadOptions): ChangeReader => ({
-    begin: ({ keys }) => void (areKeysOfApp(keys) && followed.begin(keys)),
+    begin: ({ keys }) => {
+      if (areKeysOfApp(keys)) followed.begin(keys);
+    },
     isWanted: (key) => key.startsWith(start) || key.startsWith(ownKeys.migrations),
     onWrites: async (writes, store) => {
       const [isApp, showsKey] = [areKeysOfApp(store.keys), isPrefix(store)];
