@@ -7,7 +7,7 @@ import type { ImportFlags } from './app/import.js';
 import { importRecords } from './app/import.js';
 import { keyCommand } from './client-commands.js';
 import { form, Import } from './import/keys.js';
-import { addRowFlags, rowFlagsOf } from './import/row-flags.js';
+import { addRowFlags, pairsOf, rowFlagsOf } from './import/row-flags.js';
 import { runImport } from './import/run.js';
 import { UsageError } from './input.js';
 import { withStore } from './store.js';
@@ -72,12 +72,13 @@ A line that differs leaves the exit code 0. Even with --missing, the import
 stops if the cluster is full or silent, or if it can't find the next row. It
 then exits with 1 and writes no --rest file, so repeat it.
 
---triggers says what the triggers of the tables do:
+A table with triggers needs --triggers, which says what they do:
   all     they run, as for any write: for new data
   writes  they write records, but schedule and cancel nothing: for lost records
   none    they do not run: for a copy that includes their results
-Without the flag, they run as with all, but the import stops before a trigger
-changes another table that it has filled, because a total could count twice.
+
+In a table with migrations, a line must name the last one in "migrated", as an
+export does. For other lines that have the new shape, give --migrated.
 
 The import skips the records of a presence, whose pages are not connected.
 `;
@@ -89,6 +90,7 @@ export function addImportCommand(program: Command): void {
     .option('--rest <file>', 'with --missing: save the lines that are refused or differ')
     .option('--keep-unknown', keepUnknownHelp)
     .addOption(new Option('--triggers <mode>', 'for an app: see below').choices(triggerModes))
+    .option('--migrated <table=migration,…>', 'for an app: see below', pairsOf)
     .addHelpText('after', help)
     .allowExcessArguments()
     .action(async (file: string, flags: ImportFlags, { args }: Command) => {
@@ -98,6 +100,7 @@ export function addImportCommand(program: Command): void {
       if (args.length <= 2 && rowFlagsOf(flags))
         throw new UsageError(`--key is for apps, and this is a store: ${form}`);
       if (flags.triggers) throw new UsageError('--triggers is for apps, and this is a store');
+      if (flags.migrated) throw new UsageError('--migrated is for apps, and this is a store');
       if (args.length > 1) throw new UsageError('too many arguments: give one file');
       const options = { isMissingOnly: flags.missing, restFile: flags.rest };
       await withStore(flags, (store) => runImport(new Import(store, options), file, flags.rest));

@@ -59,12 +59,12 @@ function namesOf(text: string, earlier: readonly string[] = []): readonly string
   return [...earlier, ...text.split(',').map((name) => name.trim())];
 }
 
-function pairsOf(text: string, earlier: Pairs = new Map()): Pairs {
+export function pairsOf(text: string, earlier: Pairs = new Map()): Pairs {
   const pairs = new Map(earlier);
   for (const pair of namesOf(text)) {
     const [, name, value] = /^(.+?)\s*=\s*([^=]+)$/.exec(pair) ?? [];
     if (!name || !value || pairs.has(name)) {
-      throw new InvalidArgumentError('Name each column once, as in a=x,b=y.');
+      throw new InvalidArgumentError('Give each name once, as in a=x,b=y.');
     }
     pairs.set(name, value);
   }

@@ -23,7 +23,6 @@ import { InputError } from '../input.js';
 import { exitCodes } from '../output.js';
 import { printNote, withPastOf } from '../past/flags.js';
 import { withProgress } from '../progress.js';
-import { ExportedSecrets } from '../secret-tables.js';
 import { loadApp } from './load-app.js';
 import { formatMigration, objectionsTo } from './report.js';
 
@@ -120,22 +119,21 @@ async function exportTable(state: AppState, name: string, signal: AbortSignal): 
     throw new InputError(`nothing is exported, because ${name} does not have the app's shape`);
   }
   const rest = { ...withPrefix(table.prefix) };
-  const secrets = new ExportedSecrets(state.secrets.tables());
+  const migrated = table.migrations.at(-1)?.[0];
   let count = 0;
   function* pieces(): Generator<string> {
     for (;;) {
       let piece = '';
       for (const stored of new Reader(state).listSome(rest, recordsPerPiece)) {
         const key = textOfKey(keyOf(stored).slice(table.prefix.length));
-        piece += lineOf({ table: name, key, record: recordText(decodeRecord(stored)) });
+        piece += lineOf({ table: name, key, record: recordText(decodeRecord(stored)), migrated });
         rest.start = keyAfter(keyOf(stored));
         count += 1;
       }
       if (piece === '') return;
-      secrets.add(name);
       yield piece;
     }
   }
-  await writeExport(interruptibly(pieces(), signal), '-', () => recordCount(count), secrets);
+  await writeExport(interruptibly(pieces(), signal), '-', () => recordCount(count));
   printNote(`Exported ${recordCount(count)} of ${name}.`);
 }
