@@ -287,7 +287,9 @@ it('survives the loss of a majority, and of all nodes', async () => {
   const archived = () => shop.sh('rxraft list members/last --from /backup/shop');
   await until('the archive', async () => (await archived()) !== '');
   await shop.kill(all);
-  expect(await shop.sh(blocksOf('A majority is lost')[1])).toContain('on hold');
+  const [recover = ''] = blocksOf('A majority is lost');
+  const ofShop = recover.replace(/rxraft\n/, 'shop2 --cluster shop2 --yes');
+  expect(await shop.sh(`cp -a /var/lib/shop /var/lib/shop2\n${ofShop}`)).toContain('on hold');
   for (const id of ['shop', 'b', 'c']) rmSync(`${shop.folder}/var/lib/${id}`, { recursive: true });
   expect(await shop.sh(restore)).toContain('cron digest');
 

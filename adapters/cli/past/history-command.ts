@@ -1,5 +1,6 @@
 /** The command `history`: prints the versions of one key or record, or the changes of many. */
 import type { Command } from 'commander';
+import { Option } from 'commander';
 import type { MigrationProgress } from '../../app/data/indexes.js';
 import { ownKeys } from '../../app/data/layout.js';
 import { plainValues } from '../../app/model/users.js';
@@ -21,6 +22,7 @@ import { PastProgress } from './progress.js';
 interface HistoryFlags extends PastFlags, LineFlags, SecretFlags {
   readonly from: string;
   readonly prefix?: string;
+  readonly all?: true;
 }
 
 /** Ends the replay, as in `rxraft history … | head`. */
@@ -50,13 +52,14 @@ export function addHistoryCommand(program: Command): void {
     .option('--since <moment>', 'only the changes after this revision or time', parseMoment)
     .option('--at <moment>', `end at ${atHelp}`, parseMoment)
     .option('--prefix <text>', 'all keys that begin with this')
+    .addOption(new Option('--all', 'all keys').conflicts('prefix'))
     .option('--json', 'print a line of JSON for each')
     .option('--secrets', secretsHelp)
     .option('--raw', rawHelp)
     .option('--hex', 'the key is given in hexadecimal')
     .addHelpText('after', help)
     .action((name: string | undefined, flags: HistoryFlags) =>
-      printHistory(name, flags).catch((error: unknown) => {
+      printHistory(name, flags.all ? { ...flags, prefix: '' } : flags).catch((error: unknown) => {
         if (!(error instanceof OutputClosed)) throw error;
       }),
     );
@@ -65,7 +68,7 @@ export function addHistoryCommand(program: Command): void {
 async function printHistory(name: string | undefined, flags: HistoryFlags): Promise<void> {
   const text = name ?? flags.prefix;
   if (text === undefined || (name !== undefined && flags.prefix !== undefined)) {
-    throw new UsageError('give either a key, a table as TABLE/, or --prefix');
+    throw new UsageError('give either a key, a table as TABLE/, --prefix or --all');
   }
   const key = toKey(keyOf(text, flags.hex === true));
   if (name === undefined || flags.since !== undefined) return printChanges(key, flags);
