@@ -1,6 +1,6 @@
 /**
  * A checkout that reserves an item for 15 minutes, and refunds a late, second or wrong payment.
- * After `rxraft restore --hold`, compare `payments` with your provider's records before you resume.
+ * After `rxraft restore`, compare `payments` with your provider's records before you resume.
  */
 import { defineApp, Refused, table } from 'rxraft/app';
 import { z } from 'zod';

@@ -197,12 +197,12 @@ describe('an app', () => {
       'export --raw',
       'export --sqlite DB',
       'export --raw --sqlite DB',
-      'history --prefix= --from gym',
+      'history --all --from gym',
       ...inCampaign(
         'export --raw --from gym',
         'export --raw --deleted --from gym',
         'export --sqlite DB --from gym',
-        'history --prefix= --raw --from gym',
+        'history --all --raw --from gym',
       ),
     ])('rxraft %s has the secret table only with --secrets', async (line) => {
       const { code, text, stderr } = await outputOf(line);
