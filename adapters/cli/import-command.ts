@@ -4,7 +4,6 @@ import { Option } from 'commander';
 import { triggerModes } from '../app/model/migration.js';
 import { isApp, keepUnknownHelp } from './app/find-app.js';
 import type { ImportFlags } from './app/import.js';
-import { importRecords } from './app/import.js';
 import { keyCommand } from './client-commands.js';
 import { form, Import } from './import/keys.js';
 import { addRowFlags, rowFlagsOf } from './import/row-flags.js';
@@ -24,32 +23,25 @@ With --key, the import reads plain rows, as JSON Lines, a JSON array or CSV.
 Each value gets its type from the table's schema, or from --types:
   $ rxraft import cards cards.csv --key id --types due=ms
   $ rxraft import cards mongo.json --key _id --rename name=title --ignore __v
-A row that is ambiguous or would lose data, such as a time without a zone, is
-refused. The error names its line, its column and the remedy.
+Options name the columns as the file does. A doubtful row is refused before it
+is written, and the error names its line, its value and the remedy.
 
   text      any text, or a JSON number with all its digits
-  number    -1234.5 or 1e3, unless it would be rounded
+  number    -1234.5, 1e3 or, in CSV, 1.234,5
   bigint    a whole number of any size
   boolean   true, t, yes, y, 1 and their opposites, in any case
-  date      an ISO time, or milliseconds of 12 or 13 digits. A day without a
-            time begins at midnight in UTC, or in --zone
+  date      2030-01-31, 31.01.2030 or 31 Jan 2030, with or without a time, or
+            milliseconds of 12 or 13 digits. It keeps whole milliseconds.
+            A day begins at midnight in UTC, or in --zone
   epoch-s, epoch-ms
-            like date, but each number is Unix seconds, or milliseconds.
-            Birthdays in milliseconds need epoch-ms: those near 1970 are short
+            like date, but each number is Unix seconds, or milliseconds
   ms, iso   like date, but stored as milliseconds since 1970, or as ISO text
   bytes     \\x00ff, as Postgres writes it
-  json      a cell with JSON
-epoch-s, epoch-ms, ms, iso and bytes never come from the schema.
-The import reads the types of valibot, and of schemas that implement Standard
-JSON Schema, such as current zod and ArkType. It finds no single type for
-z.unknown(), a union of text and number, or the fields of zod 3 or zod/mini.
-Name the types of such CSV columns, as in --types born=date,age=number.
-Options name the columns as the file does, also those that you rename.
-A CSV header may differ from the fields and options in letter case. Its
-columns are matched only if the file would be refused as it is written.
+  json      a text with JSON
 
-If the key's column is a number, 8.0 and 008 both give the key 8. If the schema
-lacks that column, the record does not store it. A repeated key is refused.
+The first 10,000 rows or 4 MiB must show what 04/03/2030 and 1,234 mean: by a
+day above 12 in that column, or by a number such as 12,5 in any column.
+Otherwise, give --dates or --decimal. Titles above a CSV header are skipped.
 
 JSON's null and the text of --null mean no value: the field gets null if it
 allows that, and otherwise its default. "" is the empty text in a text field,
@@ -57,14 +49,11 @@ and elsewhere no value. With --null NULL, an empty cell is like "". Without,
 it is no value, or the empty text in a field that needs a text.
 
 To export the rows from another system:
-  Postgres     COPY … CSV HEADER, or psql -At with row_to_json. COPY without
-               CSV adds backslashes to texts. For CSV, wrap array columns in
-               to_json
-  MongoDB      mongoexport, relaxed or canonical
-  SQLite       sqlite3 -json, because -csv keeps only 15 digits of a number
-  pandas       to_json(orient='records') or to_csv(index=False)
-  spreadsheet  CSV. Delete titles above the header and totals below the rows,
-               and format dates as YYYY-MM-DD
+  Postgres  COPY … CSV HEADER, or psql -At with row_to_json. COPY without CSV
+            adds backslashes to texts
+  MongoDB   mongoexport, relaxed or canonical
+  SQLite    sqlite3 -json, because -csv keeps only 15 digits of a number
+  pandas    to_json(orient='records') or to_csv(index=False)
 
 The import stops at the first line that is refused. With --missing, it goes
 on, and names such lines and those that differ from the stored record.
@@ -94,7 +83,10 @@ export function addImportCommand(program: Command): void {
     .action(async (file: string, flags: ImportFlags, { args }: Command) => {
       if (flags.rest !== undefined && !flags.missing)
         throw new UsageError('--rest needs --missing');
-      if (args.length <= 2 && (await isApp(flags))) return importRecords([file, args[1]], flags);
+      if (args.length <= 2 && (await isApp(flags))) {
+        const { importRecords } = await import('./app/import.js');
+        return importRecords([file, args[1]], flags);
+      }
       if (args.length <= 2 && rowFlagsOf(flags))
         throw new UsageError(`--key is for apps, and this is a store: ${form}`);
       if (flags.triggers) throw new UsageError('--triggers is for apps, and this is a store');

@@ -55,6 +55,21 @@ it.each([
   expect(transaction).not.toHaveBeenCalled();
 });
 
+it.each([
+  ['on one line', `[${good},${good}]`],
+  ['on a line that is too long', `[${`${good},`.repeat(1e6)}${good}]`],
+  ['with a row on each line', `\ufeff\n[\n${good},\n${good}\n]`],
+  ['that is indented', JSON.stringify([{ key: 'a', value: '1' }], null, 2)],
+])('says what a store takes if it gets an array %s', async (_, text) => {
+  const transaction = vi.fn();
+  for (const isMissingOnly of [false, true]) {
+    await expect(new Import({ transaction }, { isMissingOnly }).run(inputOf(text))).rejects.toThrow(
+      'is a JSON array, but a store takes JSON Lines: write one object per line, with "key"',
+    );
+  }
+  expect(transaction).not.toHaveBeenCalled();
+});
+
 it('skips expired keys, and sends large values one by one', async () => {
   const transaction = vi.fn();
   const job = new Import({ transaction });

@@ -1,4 +1,4 @@
-/** Reads the rows of a CSV file that begins with the names of its columns. */
+/** Reads the rows of a CSV file that has a header with the names of its columns. */
 import type { Info, Options } from 'csv-parse';
 import { Parser } from 'csv-parse';
 import { parse } from 'csv-parse/sync';
@@ -7,28 +7,26 @@ import { InputError } from '../input.js';
 import { utf8Text } from './encoding.js';
 import { foldCase } from './letter-case.js';
 import type { Position } from './position.js';
+import type { RowFlags } from './row-flags.js';
 import { quoted, refuse } from './scalars.js';
 
 /** Null is the text of `--null`, and undefined an empty cell. Both have no quotes. */
 export type Cell = string | null | undefined;
 
-export interface Dialect {
+export interface Dialect extends Pick<RowFlags, 'null' | 'spaces'> {
   readonly delimiter: string;
   /** The header has a space after each delimiter. Such a space is no part of a cell. */
   readonly isSpaced: boolean;
-  /** The text that stands for NULL. */
-  readonly nullText: string | undefined;
+  /** The number of rows above the header that are not empty. */
+  readonly titleRows: number;
 }
 
 export interface Cells {
   readonly named: readonly (readonly [name: string, cell: Cell])[];
-  /**
-   * The columns whose cells begin with a space that may belong to the delimiter: one more than the
-   * header has, or one after each delimiter of the row.
-   */
-  readonly indented: readonly string[];
-  /** Some programs quote every cell, and so write no value as the empty text. */
-  readonly isAllQuoted: boolean;
+  /** The columns whose cells have no quotes, and a space at their start or end. */
+  readonly padded: readonly string[];
+  /** Some programs quote every cell or every text, and so write no value as the empty text. */
+  readonly mayQuoteNoValue: boolean;
 }
 
 export interface CsvRow {
@@ -47,6 +45,15 @@ interface RawRow {
   readonly raw: string;
 }
 
+interface Header {
+  readonly names: readonly string[];
+  readonly bytes: Uint8Array;
+  readonly isQuoted: boolean;
+}
+
+/** The header must be among so many rows. */
+const maxFirstRows = 100;
+
 /** The parser takes the rest of a longer row as one cell, so that it can't fill the heap. */
 const maxCells = 1 << 16;
 
@@ -55,6 +62,7 @@ const common: Options = {
   relax_column_count: true,
   ignore_last_delimiters: maxCells + 1,
 };
+const blank = /^[ \t]*$/;
 const lastBreak = /(\r\n?|\n)$/;
 const quoteRule =
   'put the whole cell in quotes, with no space around them, and double each quote within it';
@@ -64,53 +72,81 @@ const tooManyCells = `it has over ${maxCells} cells: look for a missing line bre
 const sepLine = /^sep=[,;\t|]([\r\n]|$)/;
 
 /**
- * Chooses the delimiter with which the header has the key's column, at best in the same case. The
- * parser's `delimiter_auto` counts characters instead, and splits a column of ids at each 0.
+ * The header is the first row that has the key's column with some delimiter, at best in the same
+ * case. The parser's `delimiter_auto` counts characters instead, and splits ids at each 0.
  */
-export function dialectOf(head: string, key: string, nullText: string | undefined): Dialect {
+export function dialectOf(head: string, flags: RowFlags): Dialect {
   const text = head.replace(sepLine, '');
-  const headerOf = (delimiter: string[]): string[] => {
-    try {
-      const options = { ...common, delimiter, to: 1, skip_records_with_empty_values: true };
-      return (parse(text, options)[0] ?? []).filter((name) => name !== '');
-    } catch {
-      return [];
-    }
-  };
-  for (const spell of [String, foldCase]) {
-    for (const delimiter of [',', ';', '\t', '|']) {
-      const names = headerOf([`${delimiter} `, delimiter]);
-      if (!names.some((name) => spell(name.trim()) === spell(key))) continue;
-      const isSpaced = names.length > 1 && headerOf([`${delimiter} `]).length === names.length;
-      return { delimiter, isSpaced, nullText };
+  const trials = [',', ';', '\t', '|'].map((delimiter) => ({
+    delimiter,
+    rows: firstRows(text, [`${delimiter} `, delimiter]),
+  }));
+  for (let at = 0; at < maxFirstRows; at += 1) {
+    for (const spell of [String, foldCase]) {
+      for (const { delimiter, rows } of trials) {
+        const names = rows[at] ?? [];
+        if (!names.some((name) => spell(name.trim()) === spell(flags.key))) continue;
+        const spaced = firstRows(text, [`${delimiter} `])[at];
+        const isSpaced = names.length > 1 && spaced?.length === names.length;
+        const titleRows = countTitles(rows.slice(0, at), names.length);
+        return { ...flags, delimiter, isSpaced, titleRows };
+      }
     }
   }
-  return { delimiter: /[,;\t|]/.exec(head)?.[0] ?? ',', isSpaced: false, nullText };
+  return { ...flags, delimiter: /[,;\t|]/.exec(head)?.[0] ?? ',', isSpaced: false, titleRows: 0 };
+}
+
+/** The cells that are not blank, of each row before the first invalid one. */
+function firstRows(text: string, delimiter: string[]): string[][] {
+  const rows: string[][] = [];
+  const keep = (record: string[]): string[] => {
+    rows.push(record.filter((cell) => !blank.test(cell)));
+    return record;
+  };
+  try {
+    parse(text, { ...common, delimiter, to: maxFirstRows, on_record: keep });
+  } catch {
+    // With the right delimiter, `csvRows` reports the fault.
+  }
+  return rows;
 }
 
 /**
- * The input is UTF-8. Skips empty rows, and empty columns that have no name. `keyOf` gets the
- * header, and resolves with the name of a column that it must have.
+ * A title fills at most half of the columns, or two cells if an empty row sets it apart. If a row
+ * is fuller, it may be a record: none is skipped then, so that the first is refused as a header.
+ */
+function countTitles(above: readonly string[][], columns: number): number {
+  const gap = above.findLastIndex(({ length }) => length === 0);
+  const half = Math.min(Math.ceil(columns / 2), columns - 1);
+  const areTitles = above.every(({ length }, at) => length <= Math.max(half, at < gap ? 2 : 0));
+  return areTitles ? above.filter(({ length }) => length > 0).length : 0;
+}
+
+/**
+ * The input is UTF-8. Skips titles, empty rows, and empty columns that have no name. `keyOf` gets
+ * the header, and returns the name of a column that it must have.
  */
 export async function* csvRows(
   input: AsyncIterable<Buffer>,
   dialect: Dialect,
   position: Position,
-  keyOf: (names: readonly string[]) => Promise<string>,
+  keyOf: (names: readonly string[]) => string,
 ): AsyncGenerator<CsvRow> {
-  let first: { readonly names: string[]; readonly header: Uint8Array } | undefined;
+  let first: Header | undefined;
+  let { titleRows } = dialect;
   for await (const rows of rawRows(input, dialect)) {
     for (const row of rows) {
       position.lastLine = position.line + countOf(/\r\n?|\n/g, row.raw);
-      const isEmpty = row.record.every((cell) => /^[ \t]*$/.test(cell));
+      const isEmpty = row.record.every((cell) => blank.test(cell));
       if (!isEmpty && !(position.line === 1 && sepLine.test(row.raw))) {
         const bytes = (): Uint8Array => Buffer.from(`${row.raw}\n`, 'latin1');
-        if (first === undefined) {
-          first = { names: namesOf(row), header: bytes() };
-          checkHeader(first.names, await keyOf(first.names));
+        if (titleRows > 0) titleRows -= 1;
+        else if (first === undefined) {
+          first = { names: namesOf(row), bytes: bytes(), isQuoted: isNeedlesslyQuoted(row) };
+          checkHeader(first.names, keyOf(first.names));
         } else {
-          const { names, header } = first;
-          yield { cells: () => cellsOf(row, names, dialect), bytes, header };
+          const header = first;
+          yield { cells: () => cellsOf(row, header, dialect), bytes, header: header.bytes };
         }
       }
       position.line = position.lastLine + 1;
@@ -163,6 +199,10 @@ function namesOf({ record }: RawRow): string[] {
   return record.map((name) => decoded(name).trim());
 }
 
+function isNeedlesslyQuoted({ raw }: RawRow): boolean {
+  return /(^|[,;\t|] ?)"\w+"/.test(raw);
+}
+
 function checkHeader(names: readonly string[], key: string): void {
   if (!names.includes(key)) {
     const found = names.slice(0, 20).map(quoted).join(', ');
@@ -176,33 +216,33 @@ function checkHeader(names: readonly string[], key: string): void {
 }
 
 /** Finds the quotes in the raw text: with the parser's `cast`, that takes 8 times as long. */
-function cellsOf({ record, raw }: RawRow, names: readonly string[], dialect: Dialect): Cells {
+function cellsOf({ record, raw }: RawRow, header: Header, dialect: Dialect): Cells {
+  const { names } = header;
   if (record.length > maxCells) throw new InputError(tooManyCells);
   if (record.length !== names.length) {
     const counts = `the header has ${names.length} cells, and this row ${record.length}`;
     throw new InputError(`${counts}: correct it, and put cells with a delimiter in quotes`);
   }
-  const { nullText, isSpaced } = dialect;
-  const indented: string[] = [];
+  const { null: nullText, spaces, isSpaced } = dialect;
+  const padded: string[] = [];
   let [start, isAllQuoted] = [0, true];
   const cells = record.map((bytes, at) => {
     if (at > 0 && isSpaced && raw[start] === ' ') start += 1;
     const isQuoted = raw[start] === '"';
     start += bytes.length + (isQuoted ? countOf(/"/g, bytes) + 3 : 1);
-    const cell = decoded(bytes);
-    if (isQuoted) return cell;
+    const given = decoded(bytes);
+    if (isQuoted) return given;
     isAllQuoted = false;
-    if (at > 0 && cell.startsWith(' ')) indented.push(names[at] ?? '');
+    const cell = spaces === 'trim' ? given.trim() : given;
+    if (cell.startsWith(' ') || cell.endsWith(' ')) padded.push(names[at] ?? '');
     if (nullText === undefined && (cell === 'NULL' || cell === '\\N')) {
       const remedy = `give --null '${cell}' if it means no value, or --null '' if it is a text`;
       throw new InputError(`${quoted(names[at] ?? '')}: ${cell} is ambiguous: ${remedy}`);
     }
     return cell === '' ? undefined : cell === nullText ? null : cell;
   });
-  // An editor may have removed the space at the end of the line.
-  const spaces = indented.length + (cells.at(-1) === undefined ? 1 : 0);
-  const isIndented = isSpaced || spaces === cells.length - 1;
-  return { named: namedCells(names, cells), indented: isIndented ? indented : [], isAllQuoted };
+  const mayQuoteNoValue = isAllQuoted || (header.isQuoted && !cells.includes(undefined));
+  return { named: namedCells(names, cells), padded, mayQuoteNoValue };
 }
 
 function namedCells(names: readonly string[], cells: readonly Cell[]): [string, Cell][] {

@@ -6,10 +6,8 @@ import { InputError } from '../input.js';
 /** The header of a CSV file must fit. */
 const headBytes = 64 << 10;
 
-export interface Utf8File {
+interface Utf8File {
   readonly head: string;
-  /** The head is not the whole file, and may end within a line. */
-  readonly isCut: boolean;
   /** The whole file, without a byte order mark. */
   readonly chunks: AsyncIterable<Buffer>;
 }
@@ -25,7 +23,7 @@ export async function openUtf8(input: AsyncIterable<Buffer>, encoding?: string):
     yield first;
     yield* rest;
   }
-  return { head, isCut: first.length >= headBytes, chunks: all() };
+  return { head, chunks: all() };
 }
 
 export function utf8Text(bytes: Buffer): string {

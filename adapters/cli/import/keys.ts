@@ -3,6 +3,7 @@
  * key that the client may not write stops the import, also with `--missing`.
  */
 import * as v from 'valibot';
+import { asUtf8 } from '../../codec/file-text.js';
 import { stripControlChars } from '../../codec/text.js';
 import { errorMessage } from '../../errors.js';
 import { TooLarge } from '../../key-value/input.js';
@@ -121,7 +122,7 @@ async function* batchesOf(
   let size = 0;
   let number = 1;
   try {
-    for await (const raw of readLines(input)) {
+    for await (const raw of readLines(unlessArray(input))) {
       if (batch.length === share * limits.steps || size + raw.length > share * batchBytes) {
         yield batch.splice(0);
         size = 0;
@@ -138,6 +139,19 @@ async function* batchesOf(
     throw new InputError(`${where}: ${errorMessage(cause)}`, { cause });
   }
   yield batch;
+}
+
+/** Looks at the first character, since the line of an array may be too long to read. */
+async function* unlessArray(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  let first: string | undefined;
+  for await (const chunk of asUtf8(input)) {
+    first ??= chunk.toString().trimStart()[0];
+    if (first === '[') {
+      const cause = 'the file is a JSON array, but a store takes JSON Lines';
+      throw new InputError(`${cause}: ${form}. jq -c '.[]' converts an array`);
+    }
+    yield chunk;
+  }
 }
 
 function lineOf(raw: RawLine): Line {

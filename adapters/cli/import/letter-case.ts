@@ -12,8 +12,14 @@ export function foldCase(name: string): string {
   return name.toUpperCase();
 }
 
+/** The columns that an option names. A field of the schema is no misspelling, and is left out. */
+export function optionColumns({ ignore = [], types, rename }: RowFlags, shape: Shape): string[] {
+  const names = [...ignore, ...(types?.keys() ?? []), ...(rename?.keys() ?? [])];
+  return names.filter((name) => !shape.names.has(name));
+}
+
 export class CaseMatch {
-  /** The header lacks the key or a field that each record needs, unless it is matched. */
+  /** Unless it is matched, the header lacks the key, a needed field or the column of an option. */
   readonly isNeeded: boolean;
   /** The columns that are unknown fields as written, but not after the match. */
   readonly unknownColumns: readonly string[];
@@ -40,6 +46,7 @@ export class CaseMatch {
     const [before, after] = [fieldsOf(flags), fieldsOf(this.matched)];
     this.isNeeded =
       key !== flags.key ||
+      optionColumns(flags, shape).some((name) => this.columnOf(name) !== name) ||
       shape.neededFields.some((field) => !before.includes(field) && after.includes(field));
     this.unknownColumns = [...this.found].filter(
       (column) => shape.field(column).isUndeclared && !flags.rename?.has(column),

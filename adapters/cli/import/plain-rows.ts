@@ -1,5 +1,4 @@
 /** Makes records of the rows that another system has written. */
-import { Readable } from 'node:stream';
 import type { JsonSchema } from '../../app/model/json-schema.js';
 import type { Fields } from '../../app/data/rows.js';
 import { fieldOf } from '../../app/data/rows.js';
@@ -7,21 +6,34 @@ import { errorMessage } from '../../errors.js';
 import { InputError } from '../input.js';
 import type { Cell, Cells } from './csv-rows.js';
 import { csvRows, dialectOf } from './csv-rows.js';
-import type { Utf8File } from './encoding.js';
 import { openUtf8 } from './encoding.js';
 import type { FileRow, KeyedRecord } from './file-row.js';
 import { jsonRows } from './json-rows.js';
-import { CaseMatch } from './letter-case.js';
+import { CaseMatch, optionColumns } from './letter-case.js';
+import { lookAheadText, withLookAhead } from './look-ahead.js';
 import type { Position } from './position.js';
-import { firstPosition } from './position.js';
 import type { RowFlags } from './row-flags.js';
 import { beyondIntegers, quoted, refuse, shortestOf } from './scalars.js';
 import { Shape } from './shape.js';
+import { Ambiguity, Spellings } from './spellings.js';
+import { SumRows } from './sum-rows.js';
 import { timeRemedyOf } from './time-remedy.js';
 import { emptyQuotes, isJsonNumber, Values } from './values.js';
 
 type Row<Value> = readonly (readonly [name: string, cell: Value])[];
 type Convert<Value> = (cell: Value, shape: Shape) => unknown;
+
+/** A record that is not compared with those before it yet. */
+interface Draft extends KeyedRecord {
+  readonly record: Fields;
+  readonly cells: Row<unknown>;
+}
+
+interface DraftRow {
+  /** Throws if the row is invalid. It may be called several times. */
+  readonly draft: () => Draft;
+  readonly bytes: () => Uint8Array;
+}
 
 /** The memory for finding repeated keys. It holds about 5 million UUIDs. */
 const seenKeys = { maxBytes: 512 << 20, bytesEach: 64 };
@@ -34,35 +46,28 @@ export class PlainRows {
   private readonly shape: Shape;
   private keyShape = new Shape({});
   private readonly values: Values;
+  private readonly spellings: Spellings;
+  private readonly sums = new SumRows();
   private readonly typed = new Map<string, Shape>();
   private ignored = new Set<string>();
   /** The columns that an option names, and that no row has had so far. */
   private unseen = new Set<string>();
   private readonly lineOfKey = new Map<string, number>();
-  private readonly notes = new Map<string, string>();
   private keyBytes = 0;
-  private isRead = false;
   private isCsv = false;
   private header: Uint8Array = new Uint8Array();
 
   /** `storedOf`: the record that the table has under a key. */
   constructor(
-    private readonly schema: JsonSchema,
+    schema: JsonSchema,
     private flags: RowFlags,
     private readonly position: Position,
     private readonly storedOf: (key: string) => Promise<unknown> = () => Promise.resolve(null),
   ) {
     this.shape = new Shape(schema);
-    this.values = new Values(flags, flags.keepUnknown ?? this.shape.isLoose);
+    this.spellings = new Spellings(position, flags.dates);
+    this.values = new Values(flags, flags.keepUnknown ?? this.shape.isLoose, this.spellings);
     this.useColumns(flags);
-  }
-
-  /** What the operator should know after the import. */
-  get warnings(): string[] {
-    const unseen = this.isRead ? [...this.unseen] : [];
-    const texts = unseen.map((name) => `No row has the column ${quoted(name)}.`);
-    if (this.values.hasCutTimes) texts.push('Times were cut to whole milliseconds.');
-    return [...texts, ...this.notes.values()];
   }
 
   /**
@@ -76,13 +81,10 @@ export class PlainRows {
 
   /** The position is that of the last row that it has yielded, or of the fault that it throws. */
   async *read(input: AsyncIterable<Buffer>): AsyncGenerator<FileRow> {
-    const file = await openUtf8(input, this.flags.encoding);
-    const { head, chunks } = file;
+    const { head, chunks } = await openUtf8(input, this.flags.encoding);
     this.isCsv = !/^\s*[[{]/.test(head);
-    yield* this.isCsv
-      ? this.ofCsv(head, chunks, (names) => this.matchCase(names, file))
-      : this.ofJson(chunks);
-    this.isRead = true;
+    const rows = this.isCsv ? this.ofCsv(head, chunks) : this.ofJson(chunks);
+    for await (const { draft, bytes } of rows) yield { read: () => this.admit(draft()), bytes };
   }
 
   /** Names the flag that may help if the schema has refused a field. The value has tags. */
@@ -95,11 +97,11 @@ export class PlainRows {
   }
 
   private useColumns(flags: RowFlags): void {
-    const { key, types = [], rename, ignore, keepUnknown } = (this.flags = flags);
+    const { key, types = [], rename, ignore, keepUnknown, allowAbsent } = (this.flags = flags);
     this.typed.clear();
     for (const [name, type] of types) this.typed.set(name, this.shapeOf(name).withType(type));
     this.ignored = new Set(ignore);
-    this.unseen = new Set([...this.ignored, ...this.typed.keys(), ...(rename?.keys() ?? [])]);
+    this.unseen = new Set(allowAbsent ? [] : optionColumns(flags, this.shape));
     const isKept = rename?.has(key) || (this.typed.has(key) && (keepUnknown || this.shape.isLoose));
     if (this.shape.field(key).isUndeclared && !isKept) this.ignored.add(key);
     // An ignored column is not the field of the same name.
@@ -107,24 +109,94 @@ export class PlainRows {
     this.keyShape = isTyped ? this.shapeOf(key) : new Shape({});
   }
 
-  /** Resolves with the column of the key. The result holds for all rows of the file. */
-  private async matchCase(names: readonly string[], file: Utf8File): Promise<string> {
-    // Without a list of the fields, the records would get the spelling of the file.
-    if (this.shape.names.size === 0) return this.flags.key;
-    const match = new CaseMatch(names, this.flags, this.shape);
-    if (match.isNeeded || (await this.refusesValueOf(match.unknownColumns, file))) {
-      this.useColumns(match.flags());
-      for (const name of names) this.unseen.delete(name);
-    }
-    return this.flags.key;
+  private ofJson(chunks: AsyncIterable<Buffer>): AsyncGenerator<DraftRow> {
+    return withLookAhead(this.jsonDrafts(chunks), this.position, (head) => {
+      this.learnSpellings(head);
+      // The first row stands for the file. If it is invalid, its own error is more to the point.
+      const [first] = head;
+      if (this.unseen.size > 0 && first?.draft()) this.requireColumns(lookAheadText);
+    });
   }
 
-  /** Whether the head of the file has a value that the table refuses as one of these fields. */
-  private async refusesValueOf(fields: readonly string[], file: Utf8File): Promise<boolean> {
-    const { schema, flags, shape } = this;
-    if (fields.length === 0 || flags.keepUnknown || shape.isLoose) return false;
-    const asWritten = new PlainRows(schema, flags, firstPosition());
-    for await (const { key, record } of asWritten.recordsOfHead(file)) {
+  private async *jsonDrafts(chunks: AsyncIterable<Buffer>): AsyncGenerator<DraftRow> {
+    const { flags, values } = this;
+    const unread = new Set(flags.ignore?.filter((name) => name !== flags.key));
+    const convert: Convert<unknown> = (json, shape) => values.ofColumn(json, shape);
+    for await (const { fields, bytes } of jsonRows(chunks, this.position)) {
+      const draft = (): Draft => {
+        values.beginRow();
+        const cells = Object.entries(fields(values.room, unread));
+        if (this.unseen.size > 0) for (const [name] of cells) this.unseen.delete(name);
+        return this.draftOf(cells, convert);
+      };
+      yield { draft, bytes };
+    }
+  }
+
+  private ofCsv(head: string, chunks: AsyncIterable<Buffer>): AsyncGenerator<DraftRow> {
+    let unusedMatch: CaseMatch | undefined;
+    const keyOf = (names: readonly string[]): string => {
+      // Without a list of the fields, the records would get the spelling of the file.
+      if (this.shape.names.size > 0) {
+        const match = new CaseMatch(names, this.flags, this.shape);
+        if (match.isNeeded) this.useColumns(match.flags());
+        else unusedMatch = match;
+      }
+      for (const name of names) this.unseen.delete(name);
+      if (names.includes(this.flags.key)) this.requireColumns('the header');
+      return this.flags.key;
+    };
+    return withLookAhead(this.csvDrafts(head, chunks, keyOf), this.position, async (rows) => {
+      if (unusedMatch && (await this.refusesValueOf(unusedMatch.unknownColumns, rows))) {
+        this.useColumns(unusedMatch.flags());
+      }
+      this.learnSpellings(rows);
+    });
+  }
+
+  private async *csvDrafts(
+    head: string,
+    chunks: AsyncIterable<Buffer>,
+    keyOf: (names: readonly string[]) => string,
+  ): AsyncGenerator<DraftRow> {
+    const { flags, values } = this;
+    const dialect = dialectOf(head, flags);
+    // Where the decimal mark is a comma, most spreadsheets use another delimiter.
+    const mark = flags.decimal ?? (dialect.delimiter === ',' ? 'point-by-default' : 'unknown');
+    const convert: Convert<Cell> = (cell, shape) => values.ofCell(cell, shape, mark);
+    for await (const { cells, bytes, header } of csvRows(chunks, dialect, this.position, keyOf)) {
+      this.header = header;
+      const draft = (): Draft => {
+        values.beginRow();
+        const row = cells();
+        if (row.padded.length > 0 && flags.spaces === undefined) this.checkSpaces(row);
+        if (row.mayQuoteNoValue && flags.null === undefined) this.checkEmptyTexts(row);
+        return this.draftOf(row.named, convert);
+      };
+      yield { draft, bytes };
+    }
+  }
+
+  private requireColumns(place: string): void {
+    for (const name of this.unseen) {
+      refuse(name, `is no column in ${place}: correct the option, or give --allow-absent`);
+    }
+  }
+
+  /** Throws for the first value that the rows leave ambiguous. */
+  private learnSpellings(head: Iterable<DraftRow>): void {
+    for (const row of head) this.spellings.learn(() => draftIfValid(row));
+    if (this.spellings.hasDoubts) for (const row of head) draftIfValid(row);
+  }
+
+  /** Whether the rows have a value that the table refuses as one of these fields. */
+  private async refusesValueOf(
+    fields: readonly string[],
+    head: Iterable<DraftRow>,
+  ): Promise<boolean> {
+    if (fields.length === 0 || this.flags.keepUnknown || this.shape.isLoose) return false;
+    for (const row of head) {
+      const { key = '', record } = this.spellings.learn(() => draftIfValid(row)) ?? {};
       const field = fields.find((each) => fieldOf(record, each) !== undefined);
       // A record may keep an unknown field that it has already.
       if (field !== undefined) return fieldOf(await this.storedOf(key), field) === undefined;
@@ -132,89 +204,25 @@ export class PlainRows {
     return false;
   }
 
-  /** Skips invalid rows, which the import itself reports. */
-  private async *recordsOfHead({ head, isCut }: Utf8File): AsyncGenerator<KeyedRecord> {
-    const end = isCut ? Math.max(head.lastIndexOf('\n'), head.lastIndexOf('\r'), 0) : Infinity;
-    const chunks = Readable.from([Buffer.from(head.slice(0, end))]);
-    try {
-      for await (const row of this.ofCsv(head, chunks, () => Promise.resolve(this.flags.key))) {
-        try {
-          yield row.read();
-        } catch (error) {
-          if (!(error instanceof InputError)) throw error;
-        }
-      }
-    } catch (error) {
-      if (!(error instanceof InputError)) throw error;
-    }
-  }
-
-  private async *ofJson(chunks: AsyncIterable<Buffer>): AsyncGenerator<FileRow> {
-    const { flags, values } = this;
-    const unread = new Set(flags.ignore?.filter((name) => name !== flags.key));
-    const nullText = flags.null === emptyQuotes ? '' : flags.null;
-    const convert: Convert<unknown> = (json, shape) => {
-      const value = values.ofJson(json, shape);
-      if (flags.null && /^(string|number)$/.test(typeof value) && String(value) === nullText) {
-        this.note('null', `${quoted(nullText)} was kept: in JSON, write null for no value.`);
-      }
-      return value;
-    };
-    for await (const { fields, bytes } of jsonRows(chunks, this.position)) {
-      const read = (): KeyedRecord => {
-        values.beginRow();
-        return this.recordOf(Object.entries(fields(values.room, unread)), convert);
-      };
-      yield { read, bytes };
-    }
-  }
-
-  private async *ofCsv(
-    head: string,
-    chunks: AsyncIterable<Buffer>,
-    keyOf: (names: readonly string[]) => Promise<string>,
-  ): AsyncGenerator<FileRow> {
-    const { flags, values } = this;
-    const dialect = dialectOf(head, flags.key, flags.null);
-    // Where the decimal mark is a comma, spreadsheets use another delimiter.
-    const mark = flags.decimal ?? (dialect.delimiter === ',' ? undefined : 'unknown');
-    const convert: Convert<Cell> = (cell, shape) => values.ofCell(cell, shape, mark);
-    for await (const { cells, bytes, header } of csvRows(chunks, dialect, this.position, keyOf)) {
-      this.header = header;
-      const read = (): KeyedRecord => {
-        values.beginRow();
-        const row = cells();
-        if (row.indented.length > 0) this.checkSpaces(row, dialect.isSpaced);
-        if (row.isAllQuoted && flags.null !== emptyQuotes) this.checkEmptyTexts(row);
-        return this.recordOf(row.named, convert);
-      };
-      yield { read, bytes };
-    }
-  }
-
-  /** Postgres writes " a" without quotes, but never a space before a number or a date. */
-  private checkSpaces({ named, indented }: Cells, isSpaced: boolean): void {
-    const names = new Set(
-      indented.filter((name) => name === this.flags.key || !this.ignored.has(name)),
-    );
-    const cells = named.filter(([name]) => names.has(name));
-    const hasTypedCell = cells.some(
-      ([name, cell]) => !this.shapeOf(name).allowsText && cell?.trim(),
-    );
-    const remedy = 'space the header like the rows, or put the text in quotes';
-    for (const [name, cell] of cells.filter(([each]) => this.shapeOf(each).allowsText)) {
-      if (cell?.trim() && (isSpaced || hasTypedCell || name === this.flags.key)) {
-        refuse(name, `begins with a space that may belong to the delimiter: ${remedy}`);
-      }
-      this.note('space', `${quoted(name)} keeps its leading space. If that is wrong, ${remedy}.`);
+  /** Postgres writes the text " a" without quotes, and people type a space after a delimiter. */
+  private checkSpaces({ named, padded }: Cells): void {
+    for (const [name, cell] of named) {
+      const isKey = name === this.flags.key;
+      const isDoubtful = isKey || (cell?.startsWith(' ') && !this.ignored.has(name));
+      const { allowsText } = isKey ? this.keyShape : this.shapeOf(name);
+      if (!cell || !isDoubtful || !allowsText || !padded.includes(name)) continue;
+      const where = cell.startsWith(' ') ? 'begins' : 'ends';
+      const cause = `${quoted(cell)} ${where} with a space that may be no part of the text`;
+      throw new InputError(`${quoted(name)}: ${cause}: give --spaces trim or --spaces keep`);
     }
   }
 
   private checkEmptyTexts({ named }: Cells): void {
     for (const [name, cell] of named) {
       if (cell !== '' || this.ignored.has(name) || !this.mayLackText(name)) continue;
-      const remedy = this.flags.null ? 'For no value, write the text of --null' : quotesRemedy;
-      this.note('quotes', `${quoted(name)} is the empty text. ${remedy}.`);
+      const cause = `${emptyQuotes} is ambiguous in a file that quotes each text`;
+      const remedy = `${quotesRemedy}, and if it is the empty text, --null ''`;
+      throw new InputError(`${quoted(name)}: ${cause}. ${remedy}`);
     }
   }
 
@@ -224,12 +232,11 @@ export class PlainRows {
     return allowsText && (allowsNull || !isRequired);
   }
 
-  private recordOf<Value>(row: Row<Value>, convert: Convert<Value>): KeyedRecord {
+  private draftOf<Value>(row: Row<Value>, convert: Convert<Value>): Draft {
     const record: Fields = {};
     let key: string | undefined;
     for (const [name, cell] of row) {
       try {
-        this.unseen.delete(name);
         if (name === this.flags.key) key = this.newKey(cell, convert);
         if (this.ignored.has(name)) continue;
         const field = this.fieldOf(name);
@@ -243,10 +250,7 @@ export class PlainRows {
         throw new InputError(`${path}: ${errorMessage(cause)}`, { cause });
       }
     }
-    if (key !== undefined) {
-      this.keep(key);
-      return { key, record };
-    }
+    if (key !== undefined) return { key, record, cells: row };
     const names = row.slice(0, 20).map(([name]) => quoted(name));
     return refuse(this.flags.key, `is not among the fields [${names.join(', ')}]: correct --key`);
   }
@@ -257,18 +261,12 @@ export class PlainRows {
     if (/^ *\d[.,]\d+E\+\d+$/.test(text) && !this.typed.has(this.flags.key)) {
       refuse(text, 'may be an id that a spreadsheet has rounded: if not, give --types COLUMN=text');
     }
-    const key = this.keyOf(text, cell, convert);
-    const line = this.lineOfKey.get(key);
-    if (line !== undefined) {
-      refuse(key, `is also a key in line ${line}: delete one row, or give another --key`);
-    }
-    return key;
+    return this.keyOf(text, cell, convert);
   }
 
   /** A key that comes from a number is the text of that number. Any other stays as it is. */
   private keyOf<Value>(text: string, cell: Value, convert: Convert<Value>): string {
     const type = this.keyShape.types.join();
-    if (type === 'text') return text;
     if (type === 'number' || type === 'bigint') {
       const value = convert(cell, this.keyShape);
       if (typeof value !== 'number' && typeof value !== 'bigint') throw new InputError(noKey);
@@ -276,28 +274,35 @@ export class PlainRows {
       const key = String(value);
       return isLong && key !== shortestOf(text.trim()) ? refuse(text, beyondIntegers) : key;
     }
-    if (isJsonNumber(cell)) return shortestOf(text);
-    if (/^-?\d+\.0$/.test(text)) {
-      this.note(
-        'key',
-        `The key ${quoted(text)} stays a text. For numbers, give --types COLUMN=number.`,
-      );
+    if (type !== 'text' && isJsonNumber(cell)) return shortestOf(text);
+    // pandas writes the ids of a column as 8.0 once that column has had a gap.
+    const { key: column } = this.flags;
+    if (
+      /^-?\d+[.,]0+$/.test(text) &&
+      !this.typed.has(column) &&
+      (this.isCsv || isJsonNumber(cell))
+    ) {
+      const asNumber = type === 'text' ? 'remove the fraction' : `give --types ${column}=number`;
+      refuse(text, `may be a whole number: ${asNumber}, or keep it with --types ${column}=text`);
     }
     return text;
   }
 
-  /** Keeps the first warning of each kind. */
-  private note(kind: 'null' | 'space' | 'quotes' | 'key', text: string): void {
-    if (!this.notes.has(kind)) this.notes.set(kind, `In line ${this.position.line}: ${text}`);
-  }
-
-  /** Only a valid row takes its key. */
-  private keep(key: string): void {
+  /** Compares a row with those before it. Only a valid row takes its key. */
+  private admit({ key, record, cells }: Draft): KeyedRecord {
+    const { key: column, keepSums } = this.flags;
+    const line = this.lineOfKey.get(key);
+    if (line !== undefined) {
+      const cause = `${quoted(column)}: ${quoted(key)} is also a key in line ${line}`;
+      throw new InputError(`${cause}: delete one row, or give another --key`);
+    }
+    if (!keepSums) this.sums.add(cells, column, key, (name) => record[this.fieldOf(name)]);
     this.keyBytes += key.length + seenKeys.bytesEach;
     if (this.keyBytes > seenKeys.maxBytes) {
       throw new InputError('there are too many keys to find repeated ones: split the file');
     }
     this.lineOfKey.set(key, this.position.line);
+    return { key, record };
   }
 
   private fieldOf(column: string): string {
@@ -306,5 +311,15 @@ export class PlainRows {
 
   private shapeOf(column: string): Shape {
     return this.typed.get(column) ?? this.shape.field(this.fieldOf(column));
+  }
+}
+
+/** The import reports an invalid row in its turn, but an ambiguous column before any row. */
+function draftIfValid({ draft }: DraftRow): Draft | undefined {
+  try {
+    return draft();
+  } catch (error) {
+    if ((error as Error).cause instanceof Ambiguity) throw error;
+    return undefined;
   }
 }

@@ -3,7 +3,9 @@ import type { Command } from 'commander';
 import { InvalidArgumentError, Option } from 'commander';
 import { UsageError } from '../input.js';
 import { offsetMsOf } from './scalars.js';
-import { columnTypes } from './values.js';
+
+export const columnTypes =
+  'text number bigint boolean date epoch-s epoch-ms ms iso bytes json'.split(' ');
 
 type Pairs = ReadonlyMap<string, string>;
 
@@ -14,13 +16,20 @@ export interface RowFlags {
   readonly ignore?: readonly string[];
   readonly zone?: string;
   readonly decimal?: '.' | ',';
+  readonly dates?: 'day-first' | 'month-first';
+  readonly spaces?: 'trim' | 'keep';
   readonly null?: string;
   readonly encoding?: string;
+  readonly keepSums?: true;
+  readonly allowAbsent?: true;
   /** `import` has this option for an export, too. */
   readonly keepUnknown?: true;
 }
 
-const needKey = ['types', 'rename', 'ignore', 'zone', 'decimal', 'null', 'encoding'];
+const needKey = [
+  ...['types', 'rename', 'ignore', 'zone', 'decimal', 'dates', 'spaces', 'null', 'encoding'],
+  ...['keepSums', 'allowAbsent'],
+];
 
 export function addRowFlags(command: Command): Command {
   return command
@@ -28,31 +37,23 @@ export function addRowFlags(command: Command): Command {
     .option('--types <column=type,…>', columnTypes.join(', '), typesOf)
     .option('--rename <column=field,…>', 'store columns under other names', pairsOf)
     .option('--ignore <columns>', 'leave these columns out', namesOf)
-    .option(
-      '--zone <offset>',
-      'the zone of times that have none: UTC, or an offset such as +01:00',
-      zoneOf,
-    )
-    .addOption(
-      new Option('--decimal <mark>', 'the decimal mark of numbers in CSV').choices(['.', ',']),
-    )
-    .option(
-      '--null <text>',
-      `the text that stands for no value in CSV; '""' if each text has quotes`,
-    )
-    .option(
-      '--encoding <name>',
-      'the encoding of a file that is not Unicode, such as windows-1252',
-      encodingOf,
-    );
+    .option('--zone <offset>', 'of times without a zone: UTC, or such as +01:00', zoneOf)
+    .addOption(new Option('--decimal <mark>', 'of numbers in CSV').choices(['.', ',']))
+    .addOption(new Option('--dates <order>', 'of 04/03/2030').choices(['day-first', 'month-first']))
+    .addOption(new Option('--spaces <action>', 'around CSV cells').choices(['trim', 'keep']))
+    .option('--null <text>', `the text for no value; '""' if each text has quotes`)
+    .option('--encoding <name>', 'if not Unicode, such as windows-1252', encodingOf)
+    .option('--keep-sums', 'store rows that look like totals')
+    .option('--allow-absent', 'let options name columns that the file lacks');
 }
 
 /** Undefined: the file is an export. Throws a UsageError. */
 export function rowFlagsOf(flags: Partial<RowFlags>): RowFlags | undefined {
   if (flags.key !== undefined) return { ...flags, key: flags.key };
   const name = needKey.find((each) => each in flags);
-  if (name !== undefined) throw new UsageError(`--${name} is for plain rows: also give --key`);
-  return undefined;
+  if (name === undefined) return undefined;
+  const flag = name.replace(/[A-Z]/, (letter) => `-${letter.toLowerCase()}`);
+  throw new UsageError(`--${flag} is for plain rows: also give --key`);
 }
 
 function namesOf(text: string, earlier: readonly string[] = []): readonly string[] {

@@ -2,22 +2,22 @@
 import { toJson } from '../../codec/text.js';
 import { InputError } from '../input.js';
 
-/** `unknown`: a point, unless it could separate thousands. */
-export type DecimalMark = '.' | ',' | 'unknown';
+export type DecimalMark = '.' | ',';
 
 export type TimeUnit = 's' | 'ms';
 
 const plainNumber = /^[+-]?(\d+(?:\.\d*)?|\.\d+)(e[+-]?\d+)?$/i;
 const grouped = {
-  '.': /^[+-]?[1-9]\d{0,2}([,'’\s]\d{3})+(\.\d+)?$/,
-  ',': /^[+-]?[1-9]\d{0,2}([.'’\s]\d{3})+(,\d+)?$/,
+  '.': /^[+-]?[1-9]\d{0,2}([,'’\s])\d{3}(\1\d{3})*(\.\d+)?$/,
+  ',': /^[+-]?[1-9]\d{0,2}([.'’\s])\d{3}(\1\d{3})*(,\d+)?$/,
 };
 const isoTime =
   /^(\d{4}-\d\d-(\d\d))(?:[T ](\d\d:\d\d)(?::(\d\d)(?:\.(\d+))?)? ?(Z|UTC|[+-][\d:]+)?)?$/i;
 /** Year, month, day, hour and minute, as in 203001310800. */
 const compactTime = /^(19|20)\d\d(0[1-9]|1[0-2])(0[1-9]|[12]\d|3[01])([01]\d|2[0-3])[0-5]\d$/;
 const year10000Ms = Date.UTC(10_000, 0);
-const markHint = "give the file's decimal mark, as --decimal . or --decimal ,";
+
+export const markHint = "give the file's decimal mark, as --decimal . or --decimal ,";
 
 export const beyondIntegers =
   'is beyond 2^53, where numbers are rounded: make the field a text or a bigint';
@@ -30,28 +30,23 @@ export function refuse(text: string, rule: string): never {
   throw new InputError(`${quoted(text)} ${rule}`);
 }
 
-/** Removes the separators of thousands, and writes the decimal mark as a point. */
-export function withPoint(text: string, mark: DecimalMark | undefined): string {
-  if (mark === undefined) return text;
-  if (mark === 'unknown') {
-    return /^[+-]?[1-9]\d{0,2}\.\d{3}$/.test(text)
-      ? refuse(text, `is ambiguous: ${markHint}`)
-      : text;
-  }
+/**
+ * Removes the separators of thousands, and writes the decimal mark as a point. Undefined: with this
+ * mark, the text is no number.
+ */
+export function withPoint(text: string, mark: DecimalMark): string | undefined {
   const isGrouped = grouped[mark].test(text);
-  if (!isGrouped && text.includes(mark === '.' ? ',' : '.')) {
-    refuse(text, `is not a number with --decimal ${mark}`);
-  }
+  if (!isGrouped && (text.includes(mark === '.' ? ',' : '.') || text.endsWith(','))) return;
   const bare = isGrouped ? text.replace(mark === '.' ? /[,'’\s]/g : /[.'’\s]/g, '') : text;
-  return bare.replace(',', '.');
+  const number = bare.replace(',', '.');
+  return plainNumber.test(number) ? number : undefined;
 }
 
 export function numberOf(text: string): number {
   if (/^(-?\d{1,15}|NaN|-?Infinity)$/.test(text)) return Number(text);
   const [, mantissa, exponent] = plainNumber.exec(text) ?? [];
   if (mantissa === undefined) {
-    const hasMarks = /^[+-]?\d[\d.,'’\s]*$/.test(text);
-    refuse(text, hasMarks ? `is ambiguous: ${markHint}` : 'is not a number: write it as -1234.5');
+    refuse(text, 'is not a number: write it as -1234.5');
   }
   const number = Number(text);
   const digits = digitsOf(mantissa);
@@ -120,7 +115,7 @@ function dateOfMs(text: string, isMs: boolean): Date {
   const ms = Number(text);
   if (!isMs && (!/^-?\d{12,13}$/.test(String(ms)) || compactTime.test(text))) {
     const remedy =
-      'write it as 2030-01-31, or give --types COLUMN=epoch-s if it is Unix seconds, or ' +
+      'format the column as dates, such as 2030-01-31, or give --types COLUMN=epoch-s if it is Unix seconds, or ' +
       '--types COLUMN=epoch-ms if it is milliseconds';
     refuse(text, `is not an ISO date, and its unit is unclear: ${remedy}`);
   }
@@ -128,30 +123,30 @@ function dateOfMs(text: string, isMs: boolean): Date {
   return date.getTime() === ms ? date : refuse(text, 'is not a date in whole milliseconds');
 }
 
-function dateOfSeconds(text: string): { date: Date; isCut: boolean } {
+function dateOfSeconds(text: string): Date {
   const [mantissa, exponent = 0] = text.split(/e/i);
   // A multiplication would round: 1.001 * 1000 is less than 1001.
   const ms = Number(`${mantissa}e${Number(exponent) + 3}`);
   if (!(Math.abs(ms) < year10000Ms)) {
     refuse(text, 'is too large for seconds: give --types COLUMN=epoch-ms if it is milliseconds');
   }
-  return { date: new Date(Math.floor(ms)), isCut: !Number.isInteger(ms) };
+  return new Date(Math.floor(ms));
 }
 
-/** `unit`: that of each number. `isCut`: the text has digits beyond the millisecond. */
+/** `unit`: that of each number. `isoOf` rewrites a text that is not in ISO 8601. */
 export function dateOf(
   text: string,
   defaultZone: string | undefined,
   unit: TimeUnit | undefined,
-): { date: Date; isCut: boolean } {
+  isoOf: (text: string) => string,
+): Date {
   if (plainNumber.test(text)) {
-    if (unit === 's') return dateOfSeconds(text);
-    return { date: dateOfMs(text, unit === 'ms'), isCut: false };
+    return unit === 's' ? dateOfSeconds(text) : dateOfMs(text, unit === 'ms');
   }
   const [, day, dayOfMonth, time, seconds = '00', fraction = '', zone = defaultZone] =
-    isoTime.exec(text) ?? [];
+    isoTime.exec(text) ?? isoTime.exec(isoOf(text)) ?? [];
   if (day === undefined) {
-    refuse(text, 'is not an ISO date: write it as 2030-01-31 or 2030-01-31T08:00:00Z');
+    refuse(text, 'is not a date: write it as 2030-01-31 or 2030-01-31T08:00:00Z');
   }
   if (time !== undefined && zone === undefined) {
     refuse(text, 'has no time zone: add one, or give it as in --zone UTC or --zone +01:00');
@@ -162,5 +157,5 @@ export function dateOf(
   if (Number.isNaN(date.getTime()) || local.getUTCDate() !== Number(dayOfMonth)) {
     refuse(text, 'is not a date that exists: correct it');
   }
-  return { date, isCut: /[1-9]/.test(fraction.slice(3)) };
+  return date;
 }

@@ -14,6 +14,8 @@ export class Shape {
   readonly types: readonly string[];
   readonly allowsNull: boolean;
   readonly allowsText: boolean;
+  /** It takes only texts such as 2030-01-31. */
+  readonly isIsoDay: boolean;
   /** The schema lists the fields beside this one, but not this one. */
   readonly isUndeclared: boolean;
   /** The schema says that it keeps the fields that it does not list. */
@@ -41,6 +43,9 @@ export class Shape {
     this.allowsNull = types.size === 0 || types.delete('null');
     this.types = [...types];
     this.allowsText = types.size === 0 || types.has('text');
+    this.isIsoDay =
+      types.size === 1 &&
+      this.options.every((each) => each.type === 'null' || fieldOf(each, 'format') === 'date');
     this.isUndeclared = schemas.length === 0;
     this.isLoose = this.options.some(({ additionalProperties }) => additionalProperties);
     this.names = new Set(this.options.flatMap(({ properties = {} }) => Object.keys(properties)));

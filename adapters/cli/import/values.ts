@@ -7,12 +7,11 @@ import type { Cell } from './csv-rows.js';
 import { parseExactly } from './json-rows.js';
 import { RecordRoom } from './record-room.js';
 import type { RowFlags } from './row-flags.js';
-import type { DecimalMark, TimeUnit } from './scalars.js';
-import { bigintOf, booleanOf, bytesOf, dateOf, numberOf, refuse, withPoint } from './scalars.js';
+import { columnTypes } from './row-flags.js';
+import type { TimeUnit } from './scalars.js';
+import { bigintOf, booleanOf, bytesOf, dateOf, numberOf, refuse } from './scalars.js';
 import type { Shape } from './shape.js';
-
-export const columnTypes =
-  'text number bigint boolean date epoch-s epoch-ms ms iso bytes json'.split(' ');
+import type { CellMark, Spellings } from './spellings.js';
 
 /** As the text of `--null`, it makes an empty cell with quotes the same as one without. */
 export const emptyQuotes = '""';
@@ -33,13 +32,12 @@ export class Values {
   /** The place of the current value within its column. It stays when a method throws. */
   readonly path: (string | number)[] = [];
   readonly room = new RecordRoom();
-  /** Whether a time has lost digits beyond the millisecond. */
-  hasCutTimes = false;
 
   /** `keepsUnknown`: the record may have fields that the schema does not declare. */
   constructor(
     private readonly flags: Pick<RowFlags, 'zone' | 'null'>,
     private readonly keepsUnknown: boolean,
+    private readonly spellings: Spellings,
   ) {}
 
   beginRow(): void {
@@ -47,7 +45,7 @@ export class Values {
     this.room.clear();
   }
 
-  ofCell(cell: Cell, shape: Shape, mark: DecimalMark | undefined): unknown {
+  ofCell(cell: Cell, shape: Shape, mark?: CellMark): unknown {
     const isEmpty = cell === undefined || (cell === '' && this.flags.null === emptyQuotes);
     const text = isEmpty ? (this.isEmptyCellText(shape) ? '' : null) : cell;
     if (text === null) return shape.isUndeclared ? undefined : noValue(shape);
@@ -56,9 +54,20 @@ export class Values {
     return isText ? text : this.ofString(text, shape, mark);
   }
 
-  ofJson(json: unknown, shape: Shape): unknown {
+  /** A field of a JSON row. SQLite writes a column with JSON as a text. */
+  ofColumn(json: unknown, shape: Shape): unknown {
+    const isParsed = typeof json === 'string' && shape.types.join() === 'json';
+    const value = isParsed ? this.ofString(json, shape) : this.ofJson(json, shape);
+    const { null: nullText } = this.flags;
+    if (nullText === emptyQuotes) return value === '' ? this.ofCell(undefined, shape) : value;
+    const isScalar = typeof value === 'string' || typeof value === 'number';
+    return nullText && isScalar && String(value) === nullText ? this.ofCell(null, shape) : value;
+  }
+
+  private ofJson(json: unknown, shape: Shape): unknown {
     if (json === null) return noValue(shape);
     if (typeof json === 'string') {
+      if (shape.isIsoDay) return this.dayOf(json, shape);
       const isText = shape.allowsText || (shape.isGiven && shape.types[0] === 'json');
       return isText ? json : this.ofString(json, shape);
     }
@@ -92,7 +101,7 @@ export class Values {
   }
 
   /** Where a blank text or that of `--null` can't be a value, it is no value, also in quotes. */
-  private ofString(text: string, shape: Shape, mark?: DecimalMark): unknown {
+  private ofString(text: string, shape: Shape, mark?: CellMark): unknown {
     if (shape.allowsText) return this.ofText(text, shape);
     if (text.trim() === '') return noValue(shape);
     try {
@@ -123,7 +132,7 @@ export class Values {
     }
     if (tag === '$date') {
       const ms = typeof content === 'number' ? content : Number(fieldOf(content, '$numberLong'));
-      const date = typeof content === 'string' ? this.dateOf(content) : new Date(ms);
+      const date = typeof content === 'string' ? this.dateOf(content, shape) : new Date(ms);
       if (Number.isNaN(date.getTime())) throw new InputError(`write it as ${tagExamples.$date}`);
       return fits('date', shape) ? date : this.ofText(date.toISOString(), shape);
     }
@@ -138,28 +147,28 @@ export class Values {
     return Object.hasOwn(tagExamples, tag) ? fromTagged({ [tag]: content }) : null;
   }
 
-  private ofText(given: string, shape: Shape, mark?: DecimalMark): unknown {
+  private ofText(given: string, shape: Shape, mark?: CellMark): unknown {
     const text = given.trim();
     switch (shape.types.length === 1 ? shape.types[0] : null) {
       case 'text':
-        return given;
+        return shape.isIsoDay ? this.dayOf(text, shape) : given;
       case 'number':
-        if (!/^\d{4}-\d\d-/.test(text)) return numberOf(withPoint(text, mark));
+        if (!/^\d{4}-\d\d-/.test(text)) return numberOf(this.spellings.withPoint(text, mark));
         return refuse(text, 'is not a number: --types COLUMN=ms stores milliseconds since 1970');
       case 'bigint':
-        return bigintOf(withPoint(text, mark));
+        return bigintOf(this.spellings.withPoint(text, mark));
       case 'boolean':
         return booleanOf(text);
       case 'date':
-        return this.dateOf(text);
+        return this.dateOf(text, shape);
       case 'epoch-s':
-        return this.dateOf(text, 's');
+        return this.dateOf(text, shape, 's');
       case 'epoch-ms':
-        return this.dateOf(text, 'ms');
+        return this.dateOf(text, shape, 'ms');
       case 'ms':
-        return this.dateOf(text).getTime();
+        return this.dateOf(text, shape).getTime();
       case 'iso':
-        return this.dateOf(text).toISOString();
+        return this.dateOf(text, shape).toISOString();
       case 'bytes':
         return bytesOf(text);
       case 'json':
@@ -172,10 +181,12 @@ export class Values {
     }
   }
 
-  private dateOf(text: string, unit?: TimeUnit): Date {
-    const { date, isCut } = dateOf(text, this.flags.zone, unit);
-    this.hasCutTimes ||= isCut;
-    return date;
+  private dayOf(text: string, shape: Shape): string {
+    return /^\d{4}-\d\d-\d\d/.test(text) ? text : this.spellings.isoOf(text, shape);
+  }
+
+  private dateOf(text: string, shape: Shape, unit?: TimeUnit): Date {
+    return dateOf(text, this.flags.zone, unit, (other) => this.spellings.isoOf(other, shape));
   }
 }
 

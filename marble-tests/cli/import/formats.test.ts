@@ -36,9 +36,10 @@ it.each<[field: string, csv: string, json: string, value: unknown, flags?: strin
   ['text', 'NULL', 'null', none, '--null NULL'],
   ['note', '', '""', '', '--null NULL'],
   ['motto', '', '""', '', '--null NULL'],
-  ['note', '"NULL"', '"NULL"', 'NULL', '--null NULL'],
+  ['note', 'NULL', '"NULL"', null, '--null NULL'],
   ['n', '"NULL"', '"NULL"', none, '--null NULL'],
-  ['n', '"0"', '0', 0, '--null 0'],
+  ['n', '-1', '-1', none, '--null=-1'],
+  ['n', '"0"', '0', 0, '--null=-1'],
   ['n', '', '""', none, '--null NULL'],
   ['at', '" "', '" "', null],
   ['extra', '', '""', '', '--null NULL --keep-unknown'],
@@ -46,7 +47,9 @@ it.each<[field: string, csv: string, json: string, value: unknown, flags?: strin
   ['text', 'true', 'true', 'true'],
   ['any', 'true', 'true', 'true', '--types any=text'],
   ['any', '12', '{"$bigint":"12"}', 12, '--types any=number'],
-  ['any', '"""[1]"""', '"[1]"', '[1]', '--types any=json'],
+  ['any', '"""[1]"""', '"\\"[1]\\""', '[1]', '--types any=json'],
+  ['any', '[1]', '"[1]"', [1], '--types any=json'],
+  ['any', '"[""[1]""]"', '["[1]"]', ['[1]'], '--types any=json'],
   ['list', '[]', '"[]"', []],
   ['big', '8.0', '8.0', 8n],
   ['n', '19.899999999999998578', '19.899999999999998578', 19.9],
@@ -54,6 +57,7 @@ it.each<[field: string, csv: string, json: string, value: unknown, flags?: strin
   ['n', '1152921504606846976', '1152921504606847000', 2 ** 60],
   ['at', '1896076800123.0', '1896076800123', new Date('2030-01-31T08:00:00.123Z'), '--zone +01'],
   ['at', '-305164800000', '-305164800000', new Date('1960-05-01')],
+  ['at', '1.001234', '1.001234', new Date(1001), '--types at=epoch-s'],
   ['at', '0', '0', new Date(0), '--types at=epoch-ms'],
   [
     'at',
@@ -67,7 +71,7 @@ it.each<[field: string, csv: string, json: string, value: unknown, flags?: strin
   ['at', '2030-01-31', '"2030-01-31"', new Date('2030-01-31'), '--types at=epoch-s'],
   ['note', '""', '""', ''],
   ['note', '""', '""', '', '--null='],
-  ['note', '""', 'null', null, '--null ""'],
+  ['note', '""', '""', null, '--null ""'],
   ['note', '', 'null', null, '--null ""'],
   ['note', '" "', '" "', ' ', '--null ""'],
   ['nick', '""', 'null', none, '--null ""'],
@@ -103,7 +107,7 @@ it.each<[string, z.ZodType | null, string, string?]>([
   ['id\n8.0', null, '8', '--rename id=n'],
   ['id\n8.0', null, '8', '--types id=number'],
   ['id\n007', z.string(), '007'],
-  ['{"id":8.0}', z.string(), '8.0'],
+  ['{"id":8.0}', z.string(), '8.0', '--types id=text'],
   ['id\n1.10', null, '1.10'],
   ['{"id":"8.0"}', null, '8.0'],
   ['{"id":8.0}', z.unknown(), '8'],
@@ -123,26 +127,18 @@ it.each<[string, z.ZodType | null, string, string?]>([
 it.each<[string, string, string?]>([
   ['id\n8\n8.0', '"8" is also a key in line 2', '--types id=number'],
   ['id\n1152921504606846976', 'beyond 2^53', '--types id=number'],
-  ['id\n8.0', 'The key "8.0" stays a text'],
-  ['id, text\n7,  Ann', 'line 2: "text" begins with a space'],
-  ['id,text,n,at\n7, Ann, 1,', 'line 2: "text" begins with a space'],
-  ['n,id,is\n1, 7, t', 'line 2: "id" begins with a space'],
-  ['id,text\n7, Ann', 'In line 2: "text" keeps its leading space'],
-  ['id,text,n,note\n"7","","",""', 'In line 2: "note" is the empty text'],
-  ['id,note\n"7",""', `--null '""'`],
-  ['{"id":7,"note":""}', '"" was kept: in JSON, write null', '--null ""'],
-  ['id,at\n7,1896076800.123456', 'cut to whole milliseconds', '--types at=epoch-s'],
   ['id,at\n7,1896076800123', 'COLUMN=epoch-ms', '--types at=epoch-s'],
   ['id,text\n7, "Ann"', 'no space around'],
-  ['{"id":7,"n":-1}', '"-1" was kept: in JSON, write null', '--null=-1'],
+  ['{"id":7,"any":"a"}', '"a" is not JSON', '--types any=json'],
   ['{"id":7,"any":[1]}', 'is no text: correct --types', '--types any=text'],
   ['id,at\n7,0.5', 'whole milliseconds', '--types at=epoch-ms'],
 ])('for %j, says %s', async (file, text, flags = '') => {
   expect((await readRows(file, flags, schema)).said).toContain(text);
 });
 
-it('does not warn of a quoted empty cell that --null names', async () => {
-  expect((await readRows('id,note\n"7",""', '--null ""', schema)).said).toBe('');
+it('keeps the text of --null in a CSV cell with quotes', async () => {
+  const { records } = await readRows('id,note\n7,"NULL"', '--null NULL', schema);
+  expect(records).toEqual({ 7: { note: 'NULL' } });
 });
 
 const values = (count: number) => `[${'0,'.repeat(count)}`;
@@ -231,7 +227,7 @@ it.each([1, 2, 3, 4, 5, 6])(
 
     const table = { ...jsonSchemaOf(Row.extend({ id: z.int() })), tableDefaults: ['role'] };
     for (const file of [csv, objects.join('\n'), `[${objects.join(delimiter)}]`]) {
-      const { records } = await readRows(file, `--null=${marker}`, table);
+      const { records } = await readRows(file, file === csv ? `--null=${marker}` : '', table);
       expect(records).toEqual(Object.fromEntries(rows.map((row) => [row.id, row])));
     }
   },

@@ -51,6 +51,8 @@ describe('a file that is refused as written', () => {
     ['people --key id --rename who=name', 'id,WHO\n1,Ann', { 1: ann }],
     ['people --key id --rename NOTE=name', 'ID,NOTE\n1,Ann', { 1: ann }],
     ['people --key id --ignore age', 'id,name,AGE\n1,Ann,7', { 1: ann }],
+    ['people --key id --ignore NOTE', 'id,name,note\n1,Ann,x', { 1: ann }],
+    ['loose --key id --ignore age', 'id,name,AGE\n1,Ann,7', { 1: { name: 'Ann' } }],
     ['people --key id --ignore note', 'ID,NAME,NOTE\n1,Ann,x', { 1: ann }],
     ['people --key id --ignore Name', 'ID,NAME,Name\n1,Ann,Annie', { 1: ann }],
     ['drafts --key id --types paidAt=ms', 'ID,PAIDAT\na,1970-01-01', { a: { id: 'a', paidAt: 0 } }],
@@ -83,9 +85,9 @@ describe('a file that is refused as written', () => {
     await expect(load(line, file)).rejects.toThrow(cause);
   });
 
-  it('stays refused if only a row after the first 64 KiB shows that', async () => {
+  it('stays refused if only a row after the first 10,000 shows that', async () => {
     const load = await open();
-    const empty = Array.from({ length: 80 }, (_, at) => `${'k'.repeat(900)}${at},\n`);
+    const empty = Array.from({ length: 10_000 }, (_, at) => `k${at},\n`);
     await expect(load('drafts --key no', `no,NOTE\n${empty.join('')}a,x`)).rejects.toThrow(
       'would drop the field NOTE: correct it, or leave it out. See --rename',
     );
@@ -96,12 +98,10 @@ describe('a file that is valid as written', () => {
   it.each([
     ['people --key id --keep-unknown', 'id,name,NOTE\n1,Ann,x', { 1: { ...ann, NOTE: 'x' } }],
     ['people --key id --keep-unknown', 'id,name,Name\n1,Ann,x', { 1: { ...ann, Name: 'x' } }],
-    ['people --key id --ignore NOTE', 'id,name,note\n1,Ann,x', { 1: { ...ann, note: 'x' } }],
     ['people --key id', 'id,name,NOTE,Note\n1,Ann,,', { 1: ann }],
     ['people --key id --null -', 'id,name,NOTE\n1,Ann,-', { 1: ann }],
     ['people --key ID', 'ID,id,name\nx,1,Ann', { x: ann }],
     ['drafts --key ID', 'ID,note\na,x', { a: { note: 'x' } }],
-    ['loose --key id --ignore age', 'id,name,AGE\n1,Ann,7', { 1: { name: 'Ann', AGE: '7' } }],
     ['caught --key ID', 'ID\na', { a: { id: 'none' } }],
     ['filled --key ID', 'ID\na', { a: { id: 'none' } }],
     ['mapped --key id', 'id,NAME\na,Ann', { a: { name: 'Ann', NAME: 'Ann' } }],

@@ -22,7 +22,7 @@ export async function readRows(file: string | Buffer, flags: string, schema: Jso
       const { key, record } = row.read();
       records[key] = record;
     }
-    return { records, said: rows.warnings.join(' ') };
+    return { records, said: '' };
   } catch (error) {
     return {
       records,

@@ -56,9 +56,13 @@ it.each<[string, object, string?]>([
   ['\ufeffsep=;\r\ntext; id ;is;\r\n;;;\r\n"a,\r\nb";7;FALSE;\r\n', { text: 'a,\r\nb', is: false }],
   ['id\tat\r7\t2026-03-04', { at: new Date('2026-03-04') }],
   ['id|text\n7|a,b,c,d', { text: 'a,b,c,d' }],
-  ['text, id, nick, note\n a, 7, "NULL",""', { text: ' a', nick: 'NULL', note: '' }],
+  [
+    'text, id, nick, note\n a, 7, "NULL",""',
+    { text: ' a', nick: 'NULL', note: '' },
+    '--spaces keep',
+  ],
   ['[{"id":7,"text":"a\ufeffb"},]', { text: 'a\ufeffb' }],
-  ['id,text, at, n\n7, , , 1', { text: ' ', at: null, n: 1 }],
+  ['id,text, at, n\n7, , , 1', { text: ' ', at: null, n: 1 }, '--spaces keep'],
   ['id;n\n7;-1.234,5', { n: -1234.5 }, '--decimal ,'],
   ['id,n\n7,"1,234"', { n: 1234 }, '--decimal .'],
   ['id,at\n7,2026-03-04 03:00:00.123', { at }, '--zone -05:00'],
@@ -97,11 +101,9 @@ it.each([
 });
 
 it.each([
-  ['at', '03/04/2026', '"at": "03/04/2026" is not an ISO date'],
+  ['at', 'soon', '"at": "soon" is not a date'],
   ['at', '2026-03-04 08:00', '--zone'],
   ['at', '2026-02-30', 'not a date that exists'],
-  ['n', '1,234', '--decimal'],
-  ['n', '1.234', '--decimal'],
   ['n', '0x10', 'not a number'],
   ['n', '9007199254740993', '2^53'],
   ['n', '0.33333333333333333333', 'rounded'],
@@ -135,7 +137,7 @@ it.each([
 
 it.each<[string, string, string?]>([
   ['id,n,n\n1,2,3', 'line 1: "n" is the name of two columns'],
-  ['Title\nid,n', 'line 1: "id" is not among "Title"'],
+  ['Title\nno,n', 'line 1: "id" is not among "Title"'],
   ['id,text\n1,a\nid,text', 'line 3: it repeats the header'],
   ['id,n\n1,1\n1,2', 'line 3: "id": "1" is also a key in line 2'],
   ['id,n\n1.23457E+15,1', 'line 2: "id": "1.23457E+15" may be an id that'],
@@ -151,8 +153,6 @@ it.each<[string, string, string?]>([
   ['[[1]]', 'does not begin an object'],
   ['{"_id":1}', 'not among the fields ["_id"]'],
   ['PK\x03\x04\x14\0', 'not text'],
-  ['id,at\n1,2026-03-04 08:00:00.123456Z', 'cut to whole milliseconds'],
-  ['id\n1', 'No row has the column "nn"', '--types nn=date'],
 ])('for %j, says %s', async (file, text, flags) => {
   expect((await read(file, flags)).said).toContain(text);
 });

@@ -1,0 +1,45 @@
+/** Rewrites the dates of spreadsheets, such as 25.11.2030 or Nov 25, 2030 8:30 PM, in ISO 8601. */
+import { DateTime } from 'luxon';
+import { refuse } from './scalars.js';
+
+type Parse = (text: string) => DateTime;
+
+/** A day, a time without its fraction, and what follows. */
+const parts = /^(.+?)(?:[ ,T]+(\d\d?:\d\d(?::\d\d)?)(\.\d+)? ?([ap]m)?(.*))?$/i;
+const maxLength = 80;
+const options = { locale: 'en-US', zone: 'utc' };
+
+const dayFirst = parserOf('d M yyyy');
+const monthFirst = parserOf('M d yyyy');
+const yearFirst = parserOf('yyyy M d');
+const namedMonths = ['', 'EEE ', 'EEEE '].flatMap((weekday) =>
+  ['d MMM', 'MMM d', 'd MMMM', 'MMMM d'].map((day) => parserOf(`${weekday}${day} yyyy`)),
+);
+const twelveHours = parserOf('h a');
+
+function parserOf(format: string): Parse {
+  const parser = DateTime.buildFormatParser(format, options);
+  return (text) => DateTime.fromFormatParser(text, parser, options);
+}
+
+/** The ISO texts if the day comes before the month, and if it comes after. Undefined: no date. */
+export function readingsOf(text: string): [string | undefined, string | undefined] {
+  const spaced = text.length > maxLength ? '' : text.replace(/\s+/g, ' ');
+  const [, written = '', clock, fraction = '', half, zone] = parts.exec(spaced) ?? [];
+  const day = written.replace(/[ ,./-]+/g, ' ').trim();
+  if (/^\w{1,9} \w{1,9} \d\d$/.test(day) && !/\d{4}/.test(day)) {
+    refuse(text, 'does not tell its century: write the year with four digits');
+  }
+  const time = clock === undefined ? '' : `T${clockOf(clock, half)}${fraction}${zone}`;
+  const isoOf = (parse: Parse): string | undefined => parse(day).toISODate()?.concat(time);
+  if (/^\d\d? \d/.test(day)) return [isoOf(dayFirst), isoOf(monthFirst)];
+  const parse = /^\d{4}/.test(day) ? yearFirst : namedMonths.find((each) => each(day).isValid);
+  const iso = parse && isoOf(parse);
+  return [iso, iso];
+}
+
+function clockOf(clock: string, half: string | undefined): string {
+  return clock.replace(/^\d+/, (hour) =>
+    (half === undefined ? hour : `${twelveHours(`${hour} ${half}`).hour}`).padStart(2, '0'),
+  );
+}
