@@ -206,7 +206,10 @@ function isNeedlesslyQuoted({ raw }: RawRow): boolean {
 function checkHeader(names: readonly string[], key: string): void {
   if (!names.includes(key)) {
     const found = names.slice(0, 20).map(quoted).join(', ');
-    refuse(key, `is not among ${found}: begin the file with its header, or correct --key`);
+    refuse(
+      key,
+      `is not among ${found}: begin the file with its header or its JSON, or correct --key`,
+    );
   }
   const seen = new Set<string>();
   for (const name of names) {

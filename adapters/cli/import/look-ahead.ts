@@ -7,8 +7,8 @@ export const lookAheadText = 'the first 10,000 rows or 4 MiB';
 
 /**
  * Yields no row until `survey` has resolved. `survey` may iterate the first rows several times, and
- * the position follows it. A fault of the reader comes after the rows before it. If `survey` rejects
- * too, that fault comes at once, since it may hide the rows that `survey` has missed.
+ * the position follows it. A fault of the reader comes after the rows before it. If `survey`
+ * rejects too, that fault comes at once, since it may hide the rows that `survey` has missed.
  */
 export async function* withLookAhead<Row extends { readonly bytes: () => Uint8Array }>(
   rows: AsyncGenerator<Row>,

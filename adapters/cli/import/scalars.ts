@@ -115,8 +115,8 @@ function dateOfMs(text: string, isMs: boolean): Date {
   const ms = Number(text);
   if (!isMs && (!/^-?\d{12,13}$/.test(String(ms)) || compactTime.test(text))) {
     const remedy =
-      'format the column as dates, such as 2030-01-31, or give --types COLUMN=epoch-s if it is Unix seconds, or ' +
-      '--types COLUMN=epoch-ms if it is milliseconds';
+      'format the column as dates, such as 2030-01-31, or give --types COLUMN=epoch-s if it is ' +
+      'Unix seconds, or --types COLUMN=epoch-ms if it is milliseconds';
     refuse(text, `is not an ISO date, and its unit is unclear: ${remedy}`);
   }
   const date = new Date(ms);

@@ -12,7 +12,7 @@ import { markHint, quoted, refuse, withPoint } from './scalars.js';
 import type { Shape } from './shape.js';
 import { readingsOf } from './written-dates.js';
 
-/** `point-by-default`: 1.234 has a decimal point, or is ambiguous if the file has decimal commas. */
+/** `point-by-default`: 1.234 has a decimal point, but is ambiguous beside decimal commas. */
 export type CellMark = DecimalMark | 'unknown' | 'point-by-default';
 
 /** What a text means in each of two spellings. Undefined: it is invalid in that one. */
@@ -58,6 +58,8 @@ export class Spellings {
   /** Writes the number of a CSV cell as JSON does. Any other text stays as it is. */
   withPoint(cell: string, mark: CellMark | undefined): string {
     if (mark === undefined || /^-?\d+$/.test(cell)) return cell;
+    const { proofs } = this.mark;
+    if (proofs[0] && !proofs[1] && /^-?\d+\.\d\d?$/.test(cell)) return cell;
     const text = cell.replace(/[−－-．０-９]/g, (sign) =>
       sign === '−' ? '-' : sign.normalize('NFKC'),
     );

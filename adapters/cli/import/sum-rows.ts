@@ -2,6 +2,7 @@
 import { refuse } from './scalars.js';
 
 interface Column {
+  readonly name: string;
   sum: number;
   /** The number of its values that are not 0. */
   addends: number;
@@ -9,9 +10,15 @@ interface Column {
   filled: number;
 }
 
-/** A word such as "Total", "Fruit total" or "Sum 2030:". */
-const label =
-  /(^|\s)((sub-?)?tota(l[se]?|al)|sum(s|me|ma)?|somme|(ins)?gesamt(summe)?|average|итого|合計|合计)\P{L}*$/iu;
+interface Amount {
+  readonly column: Column;
+  readonly amount: number;
+}
+
+const words =
+  '(sub-?)?tota(l[se]?|al)|sum(s|me|ma)?|somme|(ins)?gesamt(summe)?|average|итого|合計|合计';
+/** As in "Total", "Fruit total" or "Sum 2030:". */
+const label = new RegExp(`(^|\\s)(${words})\\P{L}*$`, 'iu');
 const maxLabelLength = 60;
 
 export class SumRows {
@@ -27,27 +34,29 @@ export class SumRows {
     key: string,
     valueOf: (name: string) => unknown,
   ): void {
-    const amounts: [name: string, amount: number][] = [];
+    const amounts: Amount[] = [];
     const texts: string[] = [];
     const filled: Column[] = [];
     for (const [name, cell] of cells) {
-      if (this.rows === 0) this.columns.set(name, { sum: 0, addends: 0, filled: 0 });
+      if (this.rows === 0) this.columns.set(name, { name, sum: 0, addends: 0, filled: 0 });
       const column = this.columns.get(name);
       if (cell === undefined || cell === null || cell === '') continue;
       if (column !== undefined) filled.push(column);
       const amount = amountOf(cell, valueOf(name));
-      if (Number.isFinite(amount)) amounts.push([name, amount]);
-      else texts.push(typeof cell === 'string' ? cell : '');
+      if (!Number.isFinite(amount)) texts.push(typeof cell === 'string' ? cell : '');
+      else if (column !== undefined) amounts.push({ column, amount });
     }
 
-    const name = [key, texts[0] ?? ''].find(isLabel);
-    if (name !== undefined || texts.length <= 1) {
-      const sums = amounts.filter((amount) => this.isSum(amount, name ? 1 : texts.length ? 2 : 3));
-      const hasSum = sums.some(([column]) => column !== keyColumn);
-      const standsOut = texts.length <= 1 && (this.hasGap(filled) || this.isOddKey(key));
+    if (texts.length <= 1 || amounts.some((each) => isSum(each, 1))) {
+      const name = [key, texts[0] ?? ''].find(isLabel);
+      // The less a row says, the more values its sums need: ids such as 1, 2, 3 add up by chance.
+      const sums = amounts.filter((each) => isSum(each, name ? 1 : texts.length > 0 ? 2 : 3));
+      const hasSum = sums.some(({ column }) => column.name !== keyColumn);
+      const standsOut = (): boolean =>
+        texts.length <= 1 && (this.isOddKey(key) || this.hasGap(filled));
       // Without a known label, each number must be a sum, and the key must be no ordinary id.
       const isAllSums = hasSum && sums.length === amounts.length && !/\d/.test(texts.join(''));
-      if (name ? hasSum || standsOut : standsOut && isAllSums) {
+      if (name ? hasSum || standsOut() : isAllSums && standsOut()) {
         const remedy = 'delete the row, or give --keep-sums if it is a record';
         refuse(name ?? key, `looks like a row that sums up those above it: ${remedy}`);
       }
@@ -56,18 +65,10 @@ export class SumRows {
     this.rows += 1;
     this.hasDigitKeys &&= /\d/.test(key);
     for (const column of filled) column.filled += 1;
-    for (const [each, amount] of amounts) {
-      const column = this.columns.get(each);
-      if (column === undefined || amount === 0) continue;
+    for (const { column, amount } of amounts) {
       column.sum += amount;
-      column.addends += 1;
+      if (amount !== 0) column.addends += 1;
     }
-  }
-
-  /** A spreadsheet rounds a sum of fractions, at least to cents. */
-  private isSum([name, amount]: readonly [string, number], minAddends: number): boolean {
-    const { sum = 0, addends = 0 } = this.columns.get(name) ?? {};
-    return addends >= minAddends && Math.abs(sum - amount) < 0.01 + Math.abs(sum) * 1e-12;
   }
 
   /** Whether the row leaves a cell blank that each row above it fills. */
@@ -81,6 +82,11 @@ export class SumRows {
   }
 }
 
+/** A spreadsheet may round a sum to cents. */
+function isSum({ column: { sum, addends }, amount }: Amount, minAddends: number): boolean {
+  return addends >= minAddends && Math.abs(sum - amount) < 0.01 + Math.abs(sum) * 1e-12;
+}
+
 function isLabel(text: string): boolean {
   return text.length <= maxLabelLength && label.test(text);
 }
@@ -88,5 +94,6 @@ function isLabel(text: string): boolean {
 /** NaN: the cell is no number. */
 function amountOf(cell: unknown, value: unknown): number {
   if (typeof value === 'number' || typeof value === 'bigint') return Number(value);
+  if (typeof value === 'object' || typeof value === 'boolean') return NaN;
   return typeof cell === 'string' || typeof cell === 'number' ? Number(cell) : NaN;
 }

@@ -116,7 +116,7 @@ it.each<[string[], number[], string?]>([
   expect(await valuesOf(csvOf('n', cells, delimiter))).toEqual(numbers);
 });
 
-it('takes the decimal mark from any column, and the order of a date only from its own', async () => {
+it('takes the decimal mark from any column, but the order of a date from its own', async () => {
   expect(await valuesOf('id;n;m\n1;1.200;0,5')).toEqual([1200, 0.5]);
   expect(await valuesOf('id;at;to\n1;04/03/2026;25/11/2026')).toContain('--dates day-first');
 });
@@ -137,7 +137,7 @@ it.each<[column: string, cells: string[], error: string, delimiter?: string]>([
   expect(said).toContain(error);
 });
 
-it('reads an ambiguous column as a flag says, and refuses a value that contradicts it', async () => {
+it('reads an ambiguous column as a flag says, and refuses a value against it', async () => {
   expect(await valuesOf(csvOf('at', ['04/03/2026']), '--dates day-first')).toEqual([march]);
   expect(await valuesOf(csvOf('at', ['03/04/2026']), '--dates month-first')).toEqual([march]);
   expect(await valuesOf(csvOf('n', ['1,234']), '--decimal ,')).toEqual([1.234]);
