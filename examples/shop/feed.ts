@@ -12,8 +12,7 @@ const Order = z.object({ customer: z.string(), cents: z.int() });
 // Deploy one migration of orders at a time: this schema may reject an intermediate shape.
 const Event = z.object({ number: z.int(), key: z.string(), order: Order.nullable() });
 // Never import `counters` or `outbox`: after a lower number, the receiver skips new events.
-// A restore lowers it, too. So use `rxraft restore`, give the receiver an export, set its
-// number to 0, and resume.
+// A restore lowers it, too. Then give the receiver an export, set its number to 0, and resume.
 const tables = { orders: table(Order), outbox: table(Event), counters: table(z.int()) };
 const { app, command, query, task, trigger } = defineApp({ user: z.string(), tables });
 

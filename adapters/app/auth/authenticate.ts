@@ -36,7 +36,7 @@ const followed = /* @__PURE__ */ shared('followedModels', new WeakMap<LoginRun, 
 
 const ifNotFollowed =
   "rxraft can't follow how getSession reads this session, so a page would miss a logout: " +
-  'install better-auth 1.7.30, and let no hook or plugin answer getSession from a cache';
+  'let no hook or plugin answer getSession from a cache';
 
 /** Rejects if the session can't be read, so that the page tries again. */
 export async function findUser(
