@@ -1,4 +1,5 @@
 /** Open pages follow all that their logins were computed from. */
+import { AsyncResource } from 'node:async_hooks';
 import { createServer } from 'node:http';
 import { APIError, createAuthMiddleware } from 'better-auth/api';
 import { customSession } from 'better-auth/plugins/custom-session';
@@ -97,11 +98,12 @@ describe('own code in authenticate', () => {
     const { cookie } = await a.ask('sign-up/email', ann);
     const { command, query } = cluster.node('a').as(server);
     const { isOpen$, pass } = gate();
+    const writeElsewhere = AsyncResource.bind(() => command.setTitle(['hot', crypto.randomUUID()]));
     const url = await cluster.serve('a', {
       authenticate: async (request) => {
         const user = await a.authenticate(request);
         await cluster.node('a').read((db) => db.titles.get('hot'), { forLogin: request });
-        await command.setTitle(['hot', crypto.randomUUID()]);
+        await writeElsewhere();
         await pass();
         return user;
       },
@@ -124,9 +126,7 @@ describe('own code in authenticate', () => {
     expect(await firstValueFrom(query.title('note'))).toBe('before');
   });
 
-  it('may change what it reads, and then follows only the session and reads with forLogin', async () => {
-    const warn = vi.spyOn(console, 'warn').mockReturnValue();
-    onTestFinished(() => warn.mockRestore());
+  it('may change its other reads if it names one with forLogin', async () => {
     const { cluster, a } = await startLogins();
     const { cookie } = await a.ask('sign-up/email', ann);
     const node = cluster.node('a');
@@ -147,7 +147,6 @@ describe('own code in authenticate', () => {
     await expect.poll(() => shown).toEqual(['', 'boss']);
     await a.ask('sign-out', {}, cookie);
     await expect.poll(() => shown).toEqual(['', 'boss', loggedOut]);
-    expect(warn.mock.calls.join()).toMatch(/authenticate calls a query.*authenticate writes/);
   });
 });
 

@@ -1,5 +1,5 @@
 /** When a login runs again, and what its page may do meanwhile. Each run takes 2 ms. */
-import { asyncScheduler, map } from 'rxjs';
+import { asyncScheduler, map, tap } from 'rxjs';
 import { expect, it } from 'vitest';
 import { liveLogin, runPacer } from '../../adapters/app/live/live-login.js';
 import type { LoginRun } from '../../adapters/app/live/login-run.js';
@@ -59,12 +59,19 @@ const stories: Record<string, Story> = {
     users: 'aa',
     isImplicit: true,
   },
-  'follows no implicit read of a run that writes': {
+  'follows an implicit read of a run that writes': {
+    changes: '-----c',
+    events: ' --a--H-a',
+    users: 'aa',
+    isImplicit: true,
+    run: { commands: [Promise.resolve()] },
+  },
+  'lets a run with forLogin change its other reads': {
     changes: '-c---c',
     events: ' --a',
     users: 'a',
     isImplicit: true,
-    run: { hasWritten: true },
+    run: { commands: [Promise.resolve()], hasNamedReads: true },
   },
   'ends an unused page at the expiry': {
     events: '--a 3599997ms H-(D|)',
@@ -100,7 +107,8 @@ it.each(Object.entries(stories))('%s', (_, story) => {
       authenticate: (run) => {
         const user = story.users[runs.push(Object.assign(run, story.run)) - 1];
         run.follow(changes$, !story.isImplicit);
-        return m.cold('--(u|)', { u: user === '-' ? null : serverFor(user) });
+        const caller$ = m.cold('--(u|)', { u: user === '-' ? null : serverFor(user) });
+        return caller$.pipe(tap(() => (run.isRunning = false)));
       },
       used$: m.hot(story.uses ?? '-'),
       mayRun$: runPacer(asyncScheduler),

@@ -6,10 +6,9 @@ import { fromNodeHeaders } from 'better-auth/node';
 import { ConfigError } from '../../../lib/config.js';
 import { shared } from '../../shared.js';
 import type { LoginRun } from '../live/login-run.js';
+import { currentRun } from '../live/login-run.js';
 import { loginTimes } from '../wire/time-limits.js';
-import { isWrite } from './operations.js';
 import type { Run, Runner } from './runner.js';
-import { readingSession, scope } from './scope.js';
 
 /** What `betterAuth` returns. */
 export type SessionSource<User> = CustomSessionSource<{ user: User; session: { id: string } }>;
@@ -52,7 +51,7 @@ async function findSession(
   auth: CustomSessionSource<FoundSession>,
   request: IncomingMessage,
 ): Promise<FoundSession | null> {
-  const run = scope.current();
+  const run = currentRun();
   const ask = (more?: object): Promise<FoundSession | null> =>
     auth.api.getSession({
       headers: fromNodeHeaders(request.headers),
@@ -61,7 +60,6 @@ async function findSession(
       ...more,
     });
   if (run === undefined) return ask().catch(nullIfRefused);
-  readingSession.add(run);
   try {
     let found = await ask();
     if (found?.needsRefresh === true) found = await ask({ method: 'POST' });
@@ -73,8 +71,6 @@ async function findSession(
     return found;
   } catch (error) {
     return nullIfRefused(error);
-  } finally {
-    readingSession.delete(run);
   }
 }
 
@@ -118,7 +114,7 @@ function userOfSession({ user }: FoundSession): unknown {
 export function withinLogins(runner: Runner): Pick<Runner, 'run' | 'transaction'> {
   const rehearsals = new WeakMap<LoginRun, Run>();
   const rehearsal = (): Run | undefined => {
-    const run = scope.current();
+    const run = currentRun();
     if (run === undefined || run.purpose === 'connect') return undefined;
     if (!rehearsals.has(run)) rehearsals.set(run, runner.rehearsal());
     return rehearsals.get(run);
@@ -133,9 +129,8 @@ export function withinLogins(runner: Runner): Pick<Runner, 'run' | 'transaction'
 
 function observed(perform: Run): Run {
   return async (operation) => {
-    const run = scope.current();
+    const run = currentRun();
     if (run === undefined) return perform(operation);
-    run.hasWritten ||= isWrite(operation) && !readingSession.has(run);
     run.isRenewing ||= operation.model === 'session' && 'expiresAt' in (operation.set ?? {});
     const result = await perform(operation);
     if (operation.type !== 'find' || typeof result === 'number') return result;

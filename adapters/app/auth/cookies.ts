@@ -11,19 +11,19 @@ import { getCurrentAdapter } from 'better-auth';
 import { createAuthMiddleware } from 'better-auth/api';
 import { AppError, codes } from '../wire/errors.js';
 import { loginTimes } from '../wire/time-limits.js';
-import { scope } from './scope.js';
+import { currentRun, withinRun } from '../live/login-run.js';
 
 const model = 'verification';
 
 export function cookiePlugin(): BetterAuthPlugin {
   const handler = createAuthMiddleware(async (request) => {
     const { returned, responseHeaders } = request.context;
-    const run = scope.current();
+    const run = currentRun();
     if (run?.handshake === undefined) return;
     const { check, cookies } = run.handshake;
     // A refusal deletes the cookie, which may be the new one by then.
     if (!returned) run.isReplaced = await hasNote(request);
-    else if (run.isRenewing && (await scope.enter(check, () => isNewestSession(request)))) {
+    else if (run.isRenewing && (await withinRun(check, () => isNewestSession(request)))) {
       cookies.push(...(responseHeaders?.getSetCookie() ?? []));
     }
   });

@@ -29,7 +29,7 @@ import { closeCodes } from '../wire/frames.js';
 import type { LoginEvent } from './live-login.js';
 import { liveLogin, runPacer } from './live-login.js';
 import type { Handshake } from './login-run.js';
-import { LoginRun, runsOfRequests, scopeOf } from './login-run.js';
+import { LoginRun, runsOfRequests, withinRun } from './login-run.js';
 import type { Sessions } from './sessions.js';
 import { SocketPeer } from './socket.js';
 import { rarely } from './warnings.js';
@@ -42,15 +42,14 @@ type Nobody = null | undefined | false;
 export interface AttachOptions<User> {
   /** Default `/live`. */
   readonly path?: string;
-  /** Returns the user of a new connection, or null to refuse it. It may take 10 seconds. */
+  /**
+   * Returns the user of a new connection, or null to refuse it. It may take 10 seconds. It runs
+   * again when a record changes that it has read with `node.read` or a query.
+   */
   readonly authenticate: (request: IncomingMessage) => User | Nobody | Promise<User | Nobody>;
   /** Pages of these origins may connect, too: `https://shop.example`. Default: only the own. */
   readonly origins?: readonly string[];
 }
-
-const ifWriting =
-  'authenticate writes, so a login does not follow what your own code reads there: move the ' +
-  'write, or give each node.read that the login must follow the option forLogin';
 
 const ifLate =
   `authenticate took more than ${pageTimes.handshakeMs} ms, so a renewed cookie has missed the ` +
@@ -104,7 +103,6 @@ export function attach(
       accept((peer) => peer.close(closeCodes.tryAgain, 'the server failed to check the login'));
     };
     const onRun = (run: LoginRun): void => {
-      if (run.hasWritten && run.hasImplicitReads) warnOnce('login that writes', ifWriting);
       if (accepted && run.handshake?.cookies.length) warnOnce('late cookie', ifLate);
     };
     const onEvent = (event: LoginEvent): void => {
@@ -168,7 +166,10 @@ function authenticated(
   const work = async (): Promise<unknown> => {
     run.isRunning = true;
     try {
-      return await options.authenticate(request);
+      const user = await options.authenticate(request);
+      // A command that it has not awaited may change what it has read, too.
+      await Promise.all(run.commands);
+      return user;
     } finally {
       // Work that it has started keeps its scope, and must be able to store again.
       run.isRunning = false;
@@ -177,7 +178,7 @@ function authenticated(
   runsOfRequests.set(request, run);
   const disconnected = new Set<string>();
   const watching = sessions.disconnected$.subscribe((id) => disconnected.add(id));
-  return defer(() => scopeOf(sessions.runtime.app)?.enter(run, work) ?? work()).pipe(
+  return defer(() => withinRun(run, work)).pipe(
     map((user) => (user || user === 0 ? callerOf(sessions.runtime.app, user, false) : null)),
     switchMap((caller) =>
       caller && disconnected.has(caller.id)

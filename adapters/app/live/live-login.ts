@@ -29,6 +29,7 @@ import {
   tap,
   timer,
 } from 'rxjs';
+import { ConfigError } from '../../../lib/config.js';
 import { toKey } from '../../store/index.js';
 import { closeCodes } from '../wire/frames.js';
 import { loginTimes } from '../wire/time-limits.js';
@@ -62,6 +63,13 @@ const busyWarning =
   'the records that authenticate reads change during each of its runs, which delays pages: keep ' +
   'counters and times of last use in records that it does not read';
 
+/** Runs in a row that have written, and whose records have changed, until an error. */
+const maxWritingRuns = 5;
+
+const ifWriting =
+  'it changes a record that it reads, so each run causes the next: keep counters and times of ' +
+  'last use in records that it does not read, and redeem a ticket within one command';
+
 /** A run takes a few milliseconds of CPU, so heartbeats fit between such groups. */
 const runsPerTurn = 8;
 
@@ -89,10 +97,15 @@ export function liveLogin(source: LoginSource): Observable<LoginEvent> {
   });
 }
 
+function writingError(): ConfigError {
+  return new ConfigError('authenticate', ifWriting);
+}
+
 class LiveLogin {
   private nextPurpose: Purpose = 'connect';
   private served: Caller | null = null;
   private outdatedRuns = 0;
+  private writingRuns = 0;
   private renewalTriedAt = 0;
 
   constructor(private readonly source: LoginSource) {}
@@ -116,6 +129,7 @@ class LiveLogin {
       if (run.isReplaced) return end(closeCodes.tryAgain, 'the session was replaced');
       return end(closeCodes.unauthenticated, 'log in first');
     }
+    if (caller === null && served === null && this.writingRuns > 0) throw writingError();
     if (caller === null || (served && toKey(served.encodedUser) !== toKey(caller.encodedUser))) {
       return end(closeCodes.disconnected, 'the login has changed');
     }
@@ -123,8 +137,11 @@ class LiveLogin {
       return end(closeCodes.disconnected, 'the login is due for renewal');
     }
     const isOutdated = run.hasChanged;
+    this.writingRuns = isOutdated && run.hasWritten ? this.writingRuns + 1 : 0;
+    if (this.writingRuns === maxWritingRuns) throw writingError();
     // A first run often changes its own records, as by a renewal, and no frame waits for it.
     if (isOutdated && run.purpose === 'connect') return EMPTY;
+    if (this.writingRuns > 0 && served === null) return EMPTY;
     this.served = caller;
     this.outdatedRuns = isOutdated ? this.outdatedRuns + 1 : 0;
     if (this.outdatedRuns === suspectRuns) this.source.warnOnce('busy login', busyWarning);

@@ -1,20 +1,30 @@
 /** One run of `authenticate`: what it has read, and how long its result holds. */
 import type { Observable } from 'rxjs';
-import { filter, merge, ReplaySubject, Subscription } from 'rxjs';
+import { filter, merge, ReplaySubject, Subscription, take } from 'rxjs';
+import { shared } from '../../shared.js';
 
 /** Only `connect` may store something. The other two repeat it for an open connection. */
 export type Purpose = 'connect' | 'check' | 'renewal';
 
-/** Carries a run across each `await`. An app with a login has one, as `app[loginScope]`. */
-export interface LoginScope {
-  enter<T>(run: LoginRun, work: () => T | Promise<T>): Promise<T>;
-  current(): LoginRun | undefined;
+/** Not imported: an `AppCluster` also runs in browsers, where nothing is attached. */
+const hooks = globalThis.process?.getBuiltinModule?.('node:async_hooks');
+
+/**
+ * Carries a run across each `await`. The app may have the login of one copy of the package, and
+ * `attach` that of another.
+ */
+const carrier = /* @__PURE__ */ shared('loginRuns', {
+  storage: hooks && new hooks.AsyncLocalStorage<LoginRun>(),
+});
+
+export function withinRun<T>(run: LoginRun, work: () => T): T {
+  return carrier.storage ? carrier.storage.run(run, work) : work();
 }
 
-export const loginScope: unique symbol = Symbol.for('rxraft.loginScope');
-
-export function scopeOf(app: object): LoginScope | undefined {
-  return Reflect.get(app, loginScope) as LoginScope | undefined;
+/** Undefined: the caller is not a part of an `authenticate` that still runs. */
+export function currentRun(): LoginRun | undefined {
+  const run = carrier.storage?.getStore();
+  return run?.isRunning ? run : undefined;
 }
 
 /** The last run of each connection, for the option `forLogin` of `read`. */
@@ -39,17 +49,24 @@ export class LoginRun {
   isRenewing = false;
   /** The session has ended, but a new cookie is on its way to the page. */
   isReplaced = false;
-  /** The program has written during the run, and may so have changed what the run has read. */
-  hasWritten = false;
-  hasImplicitReads = false;
-  private readonly explicit$ = new ReplaySubject<void>(1);
-  private readonly implicit$ = new ReplaySubject<void>(1);
+  /** The commands that the program has sent during the run. They do not reject. */
+  readonly commands: Promise<unknown>[] = [];
+  /** A read has the option `forLogin`. */
+  hasNamedReads = false;
+  private readonly followed$ = new ReplaySubject<void>(1);
+  /** The changes during the run that concern its implicit reads. */
+  private readonly early$ = new ReplaySubject<void>(1);
 
   constructor(readonly purpose: Purpose) {}
 
-  /** Also emits for a change during the run. A run that followed its own writes would loop. */
+  get hasWritten(): boolean {
+    return this.commands.length > 0;
+  }
+
+  /** Also emits for a change during the run. A run with `forLogin` may write its other reads. */
   get changed$(): Observable<void> {
-    return merge(this.explicit$, this.implicit$.pipe(filter(() => !this.hasWritten)));
+    const early$ = this.early$.pipe(filter(() => !(this.hasWritten && this.hasNamedReads)));
+    return merge(this.followed$, early$);
   }
 
   get hasChanged(): boolean {
@@ -58,10 +75,10 @@ export class LoginRun {
     return hasChanged;
   }
 
-  /** `isExplicit`: the read is one of `login.authenticate`, or has the option `forLogin`. */
+  /** `isExplicit`: the read is one of Better Auth, or has the option `forLogin`. */
   follow(change$: Observable<void>, isExplicit: boolean): void {
-    const changes$ = isExplicit ? this.explicit$ : this.implicit$;
-    this.hasImplicitReads ||= !isExplicit;
-    this.watching.add(change$.subscribe(() => changes$.next()));
+    const onChange = (): void =>
+      (isExplicit || !this.isRunning ? this.followed$ : this.early$).next();
+    this.watching.add(change$.pipe(take(1)).subscribe(onChange));
   }
 }

@@ -7,12 +7,12 @@ import type { Reader, Reads } from '../data/reader.js';
 import type { Runtime } from '../run/runtime.js';
 import { Dependencies } from './dependencies.js';
 import type { LoginRun } from './login-run.js';
-import { runsOfRequests, scopeOf } from './login-run.js';
+import { currentRun, runsOfRequests } from './login-run.js';
 
 export interface AppReadOptions extends ReadOptions {
   /**
-   * The request that `authenticate` has got. That function then runs again whenever a record of
-   * this read changes, so it must not change such a record itself.
+   * The request that `authenticate` has got. A login follows its reads without this option. Give
+   * it if the read runs outside of the async context of `authenticate`, as in a shared queue.
    *
    *     node.read((db) => db.sessions.get(tokenOf(request)), { forLogin: request })
    */
@@ -21,17 +21,14 @@ export interface AppReadOptions extends ReadOptions {
 
 /** The adapter of Better Auth reads outside of the scope of its run. */
 export interface AdapterReadOptions extends AppReadOptions {
-  readonly adapterRead?: { readonly run: LoginRun; readonly isExplicit: boolean } | undefined;
+  readonly adapterRead?: { readonly run: LoginRun } | undefined;
 }
 
 export class Logins {
   private readonly dependencies = new Dependencies<Subscriber<void>>();
   private readonly readers = new Set<Subscriber<void>>();
 
-  constructor(
-    private readonly runtime: Runtime,
-    ended$: Observable<void>,
-  ) {
+  constructor(runtime: Runtime, ended$: Observable<void>) {
     const { store } = runtime.state;
     const notify = (reader: Subscriber<void>): void => reader.next();
     store.commit$.subscribe(({ changes }) => {
@@ -48,23 +45,15 @@ export class Logins {
   followerOf(how: AdapterReadOptions | undefined): ((reader: Reader) => void) | undefined {
     const { forLogin, adapterRead } = how ?? {};
     const asked = forLogin && runsOfRequests.get(forLogin);
-    const run = adapterRead?.run ?? asked ?? scopeOf(this.runtime.app)?.current();
+    const run = adapterRead?.run ?? asked ?? currentRun();
     if (!run?.isRunning) return undefined;
+    run.hasNamedReads ||= run === asked;
     return (reader) => {
       // The adapter counts the entries of indexes only to choose one of them.
       const unused = new Set(adapterRead && reader.countedEntries);
       const ranges = reader.ranges.filter((range) => !unused.has(range));
-      run.follow(this.changesOf({ keys: reader.keys, ranges }), adapterRead?.isExplicit ?? !!asked);
+      run.follow(this.changesOf({ keys: reader.keys, ranges }), !!(adapterRead ?? asked));
     };
-  }
-
-  /** The program calls a command or query, possibly from `authenticate`. */
-  onCall(type: 'command' | 'subscribe'): void {
-    const run = scopeOf(this.runtime.app)?.current();
-    if (run === undefined) return;
-    if (type === 'command') return void (run.hasWritten = true);
-    const text = 'authenticate calls a query, and a login does not follow its value: use node.read';
-    this.runtime.warnOnce('query in a login', text);
   }
 
   private changesOf(reads: Reads): Observable<void> {
