@@ -50,6 +50,7 @@ import type { CancelAll } from './leader/cancel-all.js';
 import { cancelAllCall, cancelSome } from './leader/cancel-all.js';
 import type { ServerCall } from './leader/commands.js';
 import { Commands } from './leader/commands.js';
+import { storeCursorSecret } from './leader/cursor-secret.js';
 import { expireOutcomes } from './leader/expiry.js';
 import { beginHold, byHold, endHold, holdCall, resumeCall } from './leader/hold.js';
 import { expireHolders } from './leader/holders.js';
@@ -138,6 +139,7 @@ function serve(
     runTriggers(runtime, node, pipeline),
     expireOutcomes(state, node, pipeline),
     expireHolders(runtime, node, pipeline),
+    storeCursorSecret(state, node, pipeline.commit$),
     migrateTables(runtime, node, pipeline),
     byHold(runtime, node, { free$, held$ }),
   );

@@ -16,6 +16,7 @@ import type { MigrationProgress } from './indexes.js';
 import { Indexes } from './indexes.js';
 import type { IndexLayout, TableLayout } from './layout.js';
 import { isIndexKey, layoutOf, ownKeys } from './layout.js';
+import { CursorSecrets } from './cursors.js';
 import { Secrets } from './secrets.js';
 
 const notMigrated: MigrationProgress = { names: [], next: null };
@@ -35,6 +36,7 @@ export class AppState {
   readonly store: Store;
   readonly indexes: Indexes;
   readonly secrets: Secrets;
+  readonly cursors: CursorSecrets = new CursorSecrets();
   readonly triggers: TriggerRegistry;
   readonly now: () => number;
 

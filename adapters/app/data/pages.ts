@@ -2,24 +2,25 @@
  * Cuts a selection into pages. A cursor is a place between two keys, so adjacent pages have each
  * record once, whatever is written.
  */
-import { crc32 } from '../../codec/checksum.js';
 import type { Key, Range, StoredRecord } from '../../store/index.js';
-import { allKeys, intersect, keyOf, toBytes } from '../../store/index.js';
+import { allKeys, intersect, keyOf } from '../../store/index.js';
 import { AppError, codes } from '../wire/errors.js';
 import { isPageSize, pageSizes } from '../wire/frames.js';
 import type { Page, PageRequest } from '../wire/page.js';
+import type { Cipher } from './cursors.js';
 import { keyOfText } from './layout.js';
 import type { Reader } from './reader.js';
 
 export interface List {
   readonly reader: Pick<Reader, 'list'>;
+  readonly cipher: Cipher;
   readonly range: Range;
   readonly isReversed: boolean;
   /** Of all its keys. Cursors leave it out, because a deploy may renumber the indexes. */
   readonly prefix: Key;
   /** What the rest of a key means. */
   readonly order: string;
-  /** What selects it among the lists of that order. Pages get only a checksum of this. */
+  /** What selects it among the lists of that order. Pages get only a digest of this. */
   readonly identity: Key;
 }
 
@@ -78,25 +79,22 @@ function cursorBefore(
   let common = list.prefix.length;
   while (low[common] === high[common]) common += 1;
   const place = high.slice(list.prefix.length, common + 1);
-  return place.length > maxCursorBytes ? undefined : btoa(tagOf(list) + place);
+  return place.length > maxCursorBytes ? undefined : list.cipher.encrypt(tagOf(list), place);
 }
 
 function keyAt(list: List, cursor: string): Key {
-  const tag = tagOf(list);
   try {
-    const text = atob(cursor);
-    if (text.startsWith(tag)) return list.prefix + text.slice(tag.length);
+    return list.prefix + list.cipher.decrypt(tagOf(list), cursor);
   } catch {
-    // The same advice applies.
+    throw new AppError(codes.invalid, 'the cursor is not of this list: begin at its first page');
   }
-  throw new AppError(codes.invalid, 'the cursor is not of this list: begin at its first page');
 }
 
-/** It is not a part of each cursor, because nodes of 0.8 must accept the same cursors. */
+/** It is not a part of each cursor, because a list that changes keeps its first page meanwhile. */
 function idOf(list: List): string {
-  return crc32(toBytes(tagOf(list) + list.identity)).toString(36);
+  return list.cipher.digest(tagOf(list), list.identity);
 }
 
 function tagOf({ order, isReversed }: List): string {
-  return crc32(toBytes(keyOfText(order))).toString(36) + (isReversed ? '-' : '+');
+  return keyOfText(order) + (isReversed ? '-' : '+');
 }
