@@ -2,17 +2,17 @@
 import { runInNewContext } from 'node:vm';
 import * as fc from 'fast-check';
 import { firstValueFrom } from 'rxjs';
-import { expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
+import { expect, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
-import { publicError, Refused } from '../../adapters/app/wire/errors.js';
+import { Refused } from '../../adapters/app/wire/errors.js';
+import { optimistic, preload } from '../../adapters/app/client/connect.js';
 import type { AsJson } from '../../adapters/app/index.js';
 import { defineApp, table } from '../../adapters/app/index.js';
-import { strictJson } from '../../adapters/app/wire/json.js';
+import { parseJson, strictJson } from '../../adapters/app/wire/json.js';
 import { encodeInput } from '../../adapters/app/live/input.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
-const jsonOf = (value: unknown): string | undefined =>
-  strictJson(value, 'the result', (text) => expect.fail(text));
+const jsonOf = (value: unknown): string | undefined => strictJson(value, 'the result');
 const nested = (depth: number): unknown => upTo(depth).reduce<unknown>((inner) => [inner], 1);
 const keys = ['__proto__', 'constructor', 'toJSON', 'then', 'length', '\ud83c'];
 const circle: unknown[] = [];
@@ -26,7 +26,7 @@ it.each<[string, unknown]>([
   ['half an emoji', '🎉'.slice(0, 1)],
   ['any key', Object.fromEntries(keys.map((key) => [key, { key }]))],
   ['999 levels', nested(999)],
-  ['dates and missing values', { at: new Date(0), none: undefined, list: [undefined, -0] }],
+  ['dates and missing values', { at: new Date(0), none: undefined, list: [undefined] }],
   ['an object without a prototype', Object.assign(Object.create(null), { a: 1 })],
   ['values of another realm', runInNewContext('({ list: [new Date(0)] })')],
   ['a value with toJSON', new URL('https://shop.example')],
@@ -39,7 +39,7 @@ it.each<[string, unknown]>([
 
 it('writes any JSON value unchanged', async () => {
   for (const value of await fc.sample(fc.jsonValue(), { numRuns: 500 })) {
-    expect(jsonOf({ toJSON: () => value })).toBe(JSON.stringify(value));
+    expect(JSON.parse(jsonOf({ toJSON: () => value }) ?? '')).toEqual(value);
   }
 });
 
@@ -56,33 +56,21 @@ const invalid: [string, unknown][] = [
   ['NaN', NaN],
   ['-Infinity', -Infinity],
   ['NaN', { toJSON: () => NaN }],
-  ['an invalid date', new Date(NaN)],
 ];
 
-const binary: [string, unknown][] = [
+const changed: [string, unknown][] = [
+  ['an invalid date', new Date(NaN)],
+  ['binary data', Float64Array.of(7)],
   ['binary data', Uint8Array.of(7)],
   ['binary data', Buffer.from('a')],
 ];
 
-it.each([...invalid, ...binary])(
-  'writes %s as JSON.stringify does, with one warning',
-  (kind, value) => {
-    const warn = vi.fn();
-    const result = { rows: [0, value, value] };
-    expect(strictJson(result, 'the result', warn)).toBe(JSON.stringify(result));
-    expect(warn.mock.calls).toEqual([
-      [expect.stringContaining(`the result has ${kind} at rows.1,`)],
-    ]);
-  },
-);
+const numbers = [NaN, Infinity, -Infinity, -0, 0, null, 'null\t', 1e300];
 
-it('writes NaN in the data of a Refused as null, with a warning', () => {
-  const warn = vi.fn();
-  const error = publicError(new Refused('a', 'b', { left: NaN }), warn);
-  expect(error.toJSON().data).toEqual({ left: null });
-  expect(warn.mock.calls).toEqual([
-    [expect.stringContaining('NaN at left, which arrives as null')],
-  ]);
+it('writes each number as JSON that any parser reads, and NaN as null for those', () => {
+  const json = jsonOf({ numbers }) ?? '';
+  expect(parseJson(json)).toEqual({ numbers });
+  expect(JSON.parse(json)).toEqual({ numbers: [null, ...numbers.slice(1)] });
 });
 
 it('refuses a number that overflows in the text of a command, with its path', () => {
@@ -104,7 +92,7 @@ const lossy: [string, unknown][] = [
   ['of the class Array Iterator', [].values()],
 ];
 
-it.each([...lossy, ...withoutData, ['of the class Point', new Point()]])(
+it.each([...lossy, ...changed, ...withoutData, ['of the class Point', new Point()]])(
   'refuses what is %s',
   (kind, value) => {
     expect(() => jsonOf({ rows: [0, value] })).toThrow(
@@ -153,7 +141,7 @@ it('keeps a query alive, whatever other users store', async () => {
 it("refuses a page's input whose content JSON would lose, with its path", async () => {
   const cluster = new SteppedCluster(board);
   const page = cluster.connect('ann');
-  for (const [kind, value] of [...lossy, ...invalid]) {
+  for (const [kind, value] of [...lossy, ...invalid, ...changed, ...withoutData]) {
     for (const ask of [
       page.command.post,
       (input: unknown) => firstValueFrom(page.query.echo(input)),
@@ -166,22 +154,61 @@ it("refuses a page's input whose content JSON would lose, with its path", async 
   }
 });
 
-it("sends a page's input as JSON changes it, and warns once for each procedure", async () => {
-  const warn = vi.spyOn(console, 'warn').mockReturnValue();
-  onTestFinished(() => warn.mockRestore());
-  const cluster = new SteppedCluster(board);
-  const page = cluster.connect('ann');
-  for (const [, value] of [...binary, ...withoutData]) {
-    const input = { value, list: [value] };
-    const arrived: unknown = JSON.parse(JSON.stringify(input));
-    await cluster.settle(page.command.post(input));
-    expect(await cluster.select((db) => db.posts.get('ann'))).toEqual(arrived);
-    expect(await cluster.settle(firstValueFrom(page.query.echo(input)))).toEqual(arrived);
+const padding = 'long enough for a patch '.repeat(8);
+const Index = z.int();
+const measures = app({
+  pick: command(Index, ({ db }, at) => (db.posts.set('at', at), numbers[at])),
+  refuse: command(() => {
+    throw new Refused('no', 'no', numbers);
+  }),
+  bytes: command(({ db }) => (db.posts.set('at', 1), { icon: Uint8Array.of(1) })),
+  plain: query(({ db }) => numbers[Number(db.posts.get('at') ?? 0)]),
+  patched: query(({ db }) => [padding, NaN, numbers[Number(db.posts.get('at') ?? 0)]]),
+  icon: query(() => ({ icon: Uint8Array.of(1) })),
+});
+
+it.each(['a page', 'node.as'])('%s gets each number as it was', async (door) => {
+  const cluster = new SteppedCluster(measures);
+  const api = door === 'a page' ? cluster.connect('ann') : cluster.node('b').as('ann');
+  const [plain, patched, results]: [unknown[], unknown[], unknown[]] = [[], [], []];
+  api.query.plain().subscribe((value) => plain.push(value));
+  api.query.patched().subscribe((value) => patched.push(value));
+  await cluster.until(() => plain.length > 0 && patched.length > 0);
+  for (const at of numbers.keys()) results.push(await cluster.settle(api.command.pick(at)));
+  expect([plain, results]).toEqual([numbers, numbers]);
+  expect(patched).toEqual(numbers.map((value) => [padding, NaN, value]));
+  await expect(cluster.settle(api.command.refuse())).rejects.toHaveProperty('data', numbers);
+});
+
+it('keeps the numbers in a stored result, a preloaded value and an optimistic update', async () => {
+  const cluster = new SteppedCluster(measures);
+  for (const id of ['a', 'b']) {
+    const { command } = cluster.node(id).as('ann', { requestId: 'r' });
+    expect(await cluster.settle(command.pick(0))).toBeNaN();
   }
-  expect(warn.mock.calls).toEqual([
-    [expect.stringContaining('post: the input has binary data at input.value,')],
-    [expect.stringContaining('echo: the input has binary data at input.value,')],
+  const preloaded = await cluster.settle(preload(cluster.node('a').as('ann').query.plain));
+  expect([preloaded.value, parseJson(preloaded.exact ?? '')]).toEqual([NaN, NaN]);
+  const page = cluster.connect('ann');
+  const shown: unknown[] = [];
+  page.query.patched().subscribe((value) => shown.push(value.slice(1)));
+  await cluster.until(() => shown.length > 0);
+  const pick = optimistic(page.command.pick, (view) =>
+    view.update(page.query.patched, undefined, (value) => value.with(2, Infinity)),
+  );
+  await cluster.settle(pick(1));
+  expect(shown).toEqual([
+    [NaN, NaN],
+    [NaN, Infinity],
   ]);
+});
+
+it('refuses bytes in a result by their path, and undoes the command', async () => {
+  const cluster = new SteppedCluster(measures);
+  const { command, query } = cluster.connect('ann');
+  expect(await cluster.codeOf(command.bytes())).toBe('rxraft/internal');
+  expect(await cluster.codeOf(firstValueFrom(query.icon()))).toBe('rxraft/internal');
+  expect(await cluster.select((db) => db.posts.count())).toBe(0);
+  expect(cluster.reported).toEqual(Array(2).fill(expect.stringContaining('icon is binary data')));
 });
 
 it('takes instances, methods and events from a page', async () => {

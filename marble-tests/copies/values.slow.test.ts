@@ -67,10 +67,9 @@ describe.each([
       expect(await settle(node('a').read((db) => db.letters.keys()))).toEqual(['a']);
     });
 
-    it('a refusal warns of data that JSON changes', () => {
-      const warn = vi.fn();
-      publicError(new copy.Refused('taken', 'taken', { share: NaN }), warn);
-      expect(warn).toHaveBeenCalledOnce();
+    it('a refusal keeps the numbers of its data', () => {
+      const error = publicError(new copy.Refused('taken', 'taken', { share: NaN }));
+      expect(error.toJSON().data).toEqual({ share: NaN });
     });
 
     it('a list loads, and takes an optimistic update', async () => {

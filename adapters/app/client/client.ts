@@ -12,6 +12,7 @@ import type { ConnectionEvents, Dial } from './connection.js';
 import { Connection } from './connection.js';
 import { Queries } from './queries.js';
 import { Screen } from './screen.js';
+import { countUserChange } from './user-changes.js';
 
 export type ConnectionStatus =
   /** `isRestored`: the data was replaced since the last connection, so it may lack writes. */
@@ -109,12 +110,12 @@ export class Client implements PageCalls, ConnectionEvents {
   /** The first frames may be of several steps, of which only the last has all queries. */
   onStep(frames: readonly ServerFrame[]): void {
     const isFirst = this.status$.value.type !== 'live';
-    let pong: Pong | undefined;
+    const pong = frames.findLast((frame) => frame.type === 'pong');
     this.screen.step(() => {
+      if (pong && isFirst) this.followUser(pong, frames);
       for (const frame of frames) {
         if (frame.revision > 0) this.commands.seen = frame.revision;
-        if (frame.type === 'pong') pong = frame;
-        else {
+        if (frame.type !== 'pong') {
           this.queries.onFrame(frame);
           this.commands.onAnswer(frame);
         }
@@ -132,11 +133,17 @@ export class Client implements PageCalls, ConnectionEvents {
     this.queries.onLost();
   }
 
-  private onLive(server: Pong): void {
-    const isOtherUser = this.server !== null && this.server.user !== server.user;
+  /** Runs before the values of a new connection, so that no step mixes the data of two users. */
+  private followUser(server: Pong, frames: readonly ServerFrame[]): void {
+    const error = this.server && userChangeError(this.server, server);
     this.server = server;
-    if (isOtherUser)
-      this.commands.failAll(new AppError(codes.unauthenticated, 'the user has changed'));
+    if (error === null) return;
+    countUserChange();
+    this.commands.failAll(error);
+    this.queries.failUnanswered(frames, error);
+  }
+
+  private onLive(server: Pong): void {
     const isRestored = this.isRestored(server);
     // Their outcomes may be lost, while their effects outside of the data are not.
     if (isRestored) {
@@ -160,8 +167,18 @@ export class Client implements PageCalls, ConnectionEvents {
   private end(status: ConnectionStatus, error: AppError): void {
     if (this.ended !== null) return;
     this.ended = error;
+    if (this.server !== null) countUserChange();
     this.status$.next(status);
     this.commands.failAll(error);
     this.queries.end(status.type === 'closed' ? null : error);
   }
+}
+
+function userChangeError(last: Pong, next: Pong): AppError | null {
+  if (last.user !== next.user) return new AppError(codes.unauthenticated, 'the user has changed');
+  if (last.fields === undefined || next.fields === undefined || last.fields === next.fields) {
+    return null;
+  }
+  const cause = 'the user has changed, or has other fields with the same id';
+  return new AppError(codes.unauthenticated, `${cause}: give defineApp the option userId`);
 }

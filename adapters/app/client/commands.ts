@@ -45,7 +45,6 @@ export class Commands {
   private unsent = new Set<Command>();
   /** On this connection, and without an answer. */
   private readonly sent = new Set<Command>();
-  private readonly warned = new Set<string>();
   private readonly lanes = new Lanes();
   /** Null while the page is not live. */
   private server: Pong | null = null;
@@ -77,7 +76,7 @@ export class Commands {
     if (this.pending.size >= maxPending) {
       return new AppError(codes.limit, `${maxPending} commands are pending`);
     }
-    const text = textOf({ id, type: 'command', name, input }, this.warned);
+    const text = textOf({ id, type: 'command', name, input });
     if (text instanceof AppError) return text;
     const timer = scheduler.schedule(() => this.giveUp(command, this.timeoutError()), timeoutMs);
     const command: Command = {

@@ -4,6 +4,7 @@ import { Subscription } from 'rxjs';
 import { ticks } from '../../clock/ticks.js';
 import type { AliveFrame, ServerFrame } from '../wire/frames.js';
 import { closeCodes, randomId } from '../wire/frames.js';
+import { parseJson } from '../wire/json.js';
 
 export interface SocketEvents {
   onOpen(): void;
@@ -153,7 +154,7 @@ export class Connection {
 
 function parseFrame(text: string): ServerFrame | AliveFrame | null {
   try {
-    const frame = JSON.parse(text) as ServerFrame;
+    const frame = parseJson(text) as ServerFrame;
     return typeof frame.revision === 'number' ? frame : null;
   } catch {
     return null;

@@ -5,16 +5,9 @@ import type { ClientFrame } from '../wire/frames.js';
 import { frameJson, NotJson } from '../wire/json.js';
 import { firstIssues } from '../model/schema.js';
 
-/** `warned` collects the names whose input JSON has changed, so that each gets one warning. */
-export function textOf(
-  frame: ClientFrame & { name: string },
-  warned: Set<string>,
-): string | AppError {
+export function textOf(frame: ClientFrame): string | AppError {
   try {
-    return frameJson(frame, (text) => {
-      if (!warned.has(frame.name)) console.warn(`rxraft: ${frame.name}: ${text}`);
-      warned.add(frame.name);
-    });
+    return frameJson(frame);
   } catch (error) {
     const faults = error instanceof NotJson ? error.faults : [];
     // The paths begin at the frame.

@@ -19,19 +19,15 @@ function warnedOf(client: object): Set<string> {
 }
 
 /** A copy as the node will get it, or the reason why it can't be sent. */
-export function sentInput(
-  client: object,
-  name: string,
-  input: unknown,
-): { input?: unknown } | AppError {
-  const text = textOf({ id: 0, type: 'subscribe', name, input }, warnedOf(client));
+export function sentInput(name: string, input: unknown): { input?: unknown } | AppError {
+  const text = textOf({ id: 0, type: 'subscribe', name, input });
   return text instanceof AppError ? text : (JSON.parse(text) as { input?: unknown });
 }
 
 /** For a subscription. `sent`: what `sentInput` has returned for this input at the call. */
 export function warnIfChanged(client: object, name: string, input: unknown, sent: object): void {
   const [names, mark] = [warnedOf(client), `${name} has changed`];
-  if (names.has(mark) || JSON.stringify(sentInput(client, name, input)) === JSON.stringify(sent)) {
+  if (names.has(mark) || JSON.stringify(sentInput(name, input)) === JSON.stringify(sent)) {
     return;
   }
   names.add(mark);
@@ -76,7 +72,7 @@ export function stableQuery(client: { screen: Screen }, name: string, query: Que
     });
   };
   return (input) => {
-    const sent = sentInput(client, name, input);
+    const sent = sentInput(name, input);
     const key = JSON.stringify(sent);
     const held$ = known.get(key)?.deref();
     const earlier = held$ && callsOf.get(held$);

@@ -1,4 +1,5 @@
 /** Applies the pending optimistic updates of a page to the values of its node. */
+import { parseJson, writeJson } from '../wire/json.js';
 import { isContainer } from '../wire/patch.js';
 import type { Screen, Shown } from './screen.js';
 
@@ -108,13 +109,13 @@ function adopted(value: unknown, owned: WeakSet<object>): unknown {
   }
   for (const key of Array.isArray(own) ? own.keys() : Object.keys(own)) {
     const item = adopted(own[key], owned);
-    if (item !== own[key]) own[key] = item;
+    if (!Object.is(item, own[key])) own[key] = item;
   }
   return own;
 }
 
 function asJson(value: unknown): unknown {
-  return (JSON.parse(JSON.stringify({ value })) as { value?: unknown }).value;
+  return (parseJson(writeJson({ value })) as { value?: unknown }).value;
 }
 
 /** The order of fields does not matter. */

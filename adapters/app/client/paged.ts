@@ -79,7 +79,7 @@ export function openList<Item>(
   const { name, calls } = pageTargetOf(query, 'query', 'paged');
   const { screen } = calls;
   const { size } = firstPage(options);
-  const sent = sentInput(calls, name, input);
+  const sent = sentInput(name, input);
   if (sent instanceof AppError) {
     return { state$: throwError(() => sent).pipe(stackSafe()), more: noop };
   }

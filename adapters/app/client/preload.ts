@@ -1,6 +1,7 @@
 /** Reads a query once, for a page that the server renders. */
 import type { Observable } from 'rxjs';
 import { firstValueFrom, NEVER, raceWith, throwIfEmpty } from 'rxjs';
+import { isPlain, writeJson } from '../wire/json.js';
 import { targetOf } from './api.js';
 import { typedCopy } from './inputs.js';
 import type { PagedOptions } from './paged.js';
@@ -11,6 +12,8 @@ export interface Preloaded<Value> {
   readonly name: string;
   readonly input: unknown;
   readonly value: Value;
+  /** Only if the value has NaN, Infinity or -0: a text that keeps them on the way to the page. */
+  readonly exact?: string;
 }
 
 const advice = 'preload needs a query of a running node, such as node.as(user).query.name';
@@ -47,5 +50,6 @@ export async function preload<Args extends unknown[], Value>(
       raceWith(calls.late$ ?? NEVER),
     ),
   );
-  return { name, input: atCall, value: value as Value };
+  const exact = isPlain(value, Infinity) ? undefined : writeJson(value);
+  return { name, input: atCall, value: value as Value, ...(exact && { exact }) };
 }

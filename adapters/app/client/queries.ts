@@ -8,6 +8,7 @@ import type { ErrorFields } from '../wire/errors.js';
 import { AppError, errorOf, Refused } from '../wire/errors.js';
 import type { ClientFrame, Pong, ServerFrame, SubscribeFrame } from '../wire/frames.js';
 import { maxSubscribeBytes } from '../wire/frames.js';
+import { writeJson } from '../wire/json.js';
 import { applyPatch } from '../wire/patch.js';
 import type { QueryOptions } from './api.js';
 import type { Connection } from './connection.js';
@@ -27,6 +28,8 @@ interface Query {
   readonly subscribers: Map<Subscriber<unknown>, QueryOptions>;
   /** JSON, a `Refused`, or `waiting`. */
   value: unknown;
+  /** Its subscribers may still show a value or refusal, even while it is `waiting`. */
+  wasAnswered?: true;
   /** Its frame has left the outbox, so each greeting repeats it. */
   isOpen: boolean;
   opening?: Held;
@@ -51,7 +54,6 @@ const syncId = '$sync';
 export class Queries {
   private readonly byId = new Map<unknown, Query>();
   private readonly byKey = new Map<string, Query>();
-  private readonly warned = new Set<string>();
   /** A first value has all that was committed before, so further subscribers wait for a `sync`. */
   private readonly joining = new Map<Subscriber<unknown>, Joining>();
   /** Those that the `sync` under way, or the greeting, is for. */
@@ -75,7 +77,7 @@ export class Queries {
     options: QueryOptions,
   ): void {
     const { id, name } = frame;
-    const text = textOf(frame, this.warned);
+    const text = textOf(frame);
     if (text instanceof AppError) return subscriber.error(text);
     const tooLong = lengthError(text, maxSubscribeBytes);
     if (tooLong !== null) return subscriber.error(tooLong);
@@ -143,6 +145,7 @@ export class Queries {
     if (frame.type === 'error') return this.onError(query, frame.error, frame.retry);
     const last = query.value instanceof Refused ? waiting : query.value;
     query.shortages = query.crashes = 0;
+    query.wasAnswered = true;
     query.value = frame.patch
       ? applyPatch(last, frame.patch)
       : reuse(last, frame.waits ? waiting : frame.value);
@@ -161,6 +164,16 @@ export class Queries {
     this.sync();
   }
 
+  /** Before the first frames for another user: fails the queries whose values they do not replace. */
+  failUnanswered(frames: readonly ServerFrame[], error: AppError): void {
+    const answered = new Set(frames.filter(replacesValue).map(({ id }) => id));
+    for (const query of [...this.byId.values()]) {
+      if (!query.wasAnswered || answered.has(query.id)) continue;
+      this.remove(query);
+      for (const each of query.subscribers.keys()) each.error(error);
+    }
+  }
+
   /** Without an error, the subscribers complete. */
   end(error: AppError | null): void {
     for (const { subscribers } of this.byId.values()) {
@@ -175,6 +188,7 @@ export class Queries {
     if (isRetried) this.retryLater(query);
     if (!isShortage) query.shortages = 0;
     if (isRefusal) query.crashes = 0;
+    if (isRefusal) query.wasAnswered = true;
     if (!isSameRefusal(query.value, error)) query.value = isRefusal ? error : waiting;
     if (isRetried && !isRefusal) return this.emit(query);
     const joined = [...query.subscribers].filter(([each]) => !this.joining.has(each));
@@ -259,6 +273,12 @@ export class Queries {
   }
 }
 
+function replacesValue(frame: ServerFrame): boolean {
+  return frame.type === 'error'
+    ? errorOf(frame.error) instanceof Refused
+    : frame.type === 'next' && !frame.waits;
+}
+
 function isSameRefusal(value: unknown, error: AppError): boolean {
-  return value instanceof Refused && JSON.stringify(value) === JSON.stringify(error);
+  return value instanceof Refused && writeJson(value) === writeJson(error);
 }

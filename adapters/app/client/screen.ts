@@ -45,7 +45,7 @@ export class Screen {
         }
         if (last instanceof Refused) last = waiting;
         const value = reuse(last, this.overlay ? this.overlay.apply(shown) : shown.value);
-        if (value !== last) subscriber.next(copyOf((last = value), copies));
+        if (!Object.is(value, last)) subscriber.next(copyOf((last = value), copies));
       };
       const shown: Shown = { name, input, value: waiting, emit };
       subscriber.add(() => this.all.delete(shown));

@@ -15,7 +15,7 @@ import { partsOf, passGuards } from '../model/guards.js';
 import { strictJson } from '../wire/json.js';
 import type { FailedWork } from '../run/error-context.js';
 import type { Runtime } from '../run/runtime.js';
-import { isFault, jsonWarningOf } from '../run/runtime.js';
+import { isFault } from '../run/runtime.js';
 import { parseInput, synchronous } from '../model/schema.js';
 import type { PageRequest } from '../wire/page.js';
 import type { Caller } from '../model/users.js';
@@ -59,8 +59,8 @@ export function waiting(): Result {
   return { keys: [], ranges: [], cost: 0, endedAt: 0, tookMs: 0, isStale: false };
 }
 
-export function failed(error: unknown, warn?: (text: string) => void): Result {
-  const answer = isUnavailable(error) ? undefined : failure(publicError(error, warn));
+export function failed(error: unknown): Result {
+  const answer = isUnavailable(error) ? undefined : failure(publicError(error));
   return { ...waiting(), answer, ...(isFault(error) && { fault: error }) };
 }
 
@@ -70,7 +70,6 @@ export class Evaluation {
   /** The answer came from an earlier run of the body. */
   isReused = false;
   private readonly results: Result[] = [];
-  private readonly warn: (text: string) => void;
   private taken: { readonly cost: number; readonly at: number };
 
   /** `find`: the valid result that has this shared key. */
@@ -81,7 +80,6 @@ export class Evaluation {
     readonly reader: Reader,
     private readonly find: (sharedKey: string) => Result | undefined,
   ) {
-    this.warn = jsonWarningOf(runtime, `query ${query.name}`);
     reader.isBelowAdmin = query.caller.isBelowAdmin === true;
     this.taken = { cost: 0, at: clock.now() };
   }
@@ -98,7 +96,7 @@ export class Evaluation {
       );
       return [...results, last];
     } catch (error) {
-      return [...results, { ...failed(error, this.warn), ...this.takeReads() }];
+      return [...results, { ...failed(error), ...this.takeReads() }];
     } finally {
       reader.isClosed = true;
     }
@@ -146,7 +144,7 @@ export class Evaluation {
   private resultOf(value: unknown): Result {
     const { call, caller } = this.query;
     // First, because a getter or `toJSON` of the value may still use `db` or `user`.
-    const json = strictJson(synchronous(value, 'a query'), 'the result', this.warn);
+    const json = strictJson(synchronous(value, 'a query'), 'the result');
     const { sharedKey } = this;
     const budgetKey = sharedKey ?? call + toKey(caller.encodedUser);
     return { ...this.takeReads(), answer: { type: 'next', json }, sharedKey, budgetKey };

@@ -26,6 +26,7 @@ import { decodeOutcomes, encodeBatch } from '../leader/calls.js';
 import type { Runtime } from '../run/runtime.js';
 import { commandTimes, nodeTimes, pageTimes } from '../wire/time-limits.js';
 import type { Caller } from '../model/users.js';
+import { userKeyOf } from '../model/users.js';
 import { BatchSlots } from './batch-slots.js';
 import type { StreamHost } from './command-stream.js';
 import { aborted, CommandStream, overloaded } from './command-stream.js';
@@ -102,7 +103,7 @@ export class Gateway implements StreamHost {
     if (this.isClosing && caller.isTrusted)
       throw new AppError(codes.unavailable, 'the node has stopped');
     const input = encodeInput(frame.input, !caller.isTrusted);
-    const client = caller.isTrusted ? ownProgram : `user ${caller.id}`;
+    const client = caller.isTrusted ? ownProgram : `user ${userKeyOf(caller)}`;
     const tooLong = admission.validate(input);
     if (tooLong !== null) throw new AppError(codes.limit, `limit reached: ${tooLong}`);
     const shortage = admission.take(client, input.length);

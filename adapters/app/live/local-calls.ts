@@ -1,5 +1,5 @@
 /** The commands and queries of a caller in the node's own process. */
-import { defer, map, Observable } from 'rxjs';
+import { defer, map, noop, Observable, Subject } from 'rxjs';
 import { observablePromise } from '../../clock/virtual-time.js';
 import { errorMessage } from '../../errors.js';
 import { validateRequestId } from '../../replica/index.js';
@@ -12,11 +12,13 @@ import { plainValues } from '../model/users.js';
 import type { ErrorFields } from '../wire/errors.js';
 import { AppError, codes, errorOf, isRefusal } from '../wire/errors.js';
 import type { ServerFrame } from '../wire/frames.js';
+import { parseJson } from '../wire/json.js';
 import type { PageRequest } from '../wire/page.js';
 import type { CallOptions } from './call-options.js';
 import { abortOf } from './call-options.js';
 import { aborted } from './command-stream.js';
 import { encodeInput } from './input.js';
+import { currentRun } from './login-run.js';
 import type { Sessions } from './sessions.js';
 
 type Frame = Exclude<ServerFrame, { type: 'pong' }>;
@@ -43,7 +45,7 @@ export function localCalls(
   const onFrame = (frame: Frame): void => receivers.get(frame.id)?.(frame);
   const session = sessions.openTrusted(caller, {
     isBusy: false,
-    send: (texts) => texts.forEach((text) => onFrame(JSON.parse(text) as Frame)),
+    send: (texts) => texts.forEach((text) => onFrame(parseJson(text) as Frame)),
     close: () => undefined,
   });
   const endedError = (): AppError => {
@@ -76,7 +78,6 @@ export function localCalls(
       if (issue) return subscriber.error(new AppError(codes.invalid, issue));
       if (tracker.phase === 'ended') return fail(endedError().toJSON());
       if (signal?.aborted) return fail(aborted.toJSON());
-      sessions.logins.onCall(type);
       const id = (lastId += 1);
       receivers.set(id, (frame) => {
         if (frame.type !== 'error') subscriber.next(frame.value);
@@ -84,13 +85,18 @@ export function localCalls(
         else fail(frame.error, frame.revision);
         if (frame.type === 'result') subscriber.complete();
       });
-      subscriber.add(() => {
-        receivers.delete(id);
-        session.receive({ id, type: 'unsubscribe' });
-      });
+      const run = isCommand ? undefined : currentRun();
+      subscriber.add(() => receivers.delete(id));
+      // A login keeps its queries open, also the refused ones, until their records change.
+      const end = (): void => session.receive({ id, type: 'unsubscribe' });
+      if (run === undefined || run.watching.closed) subscriber.add(end);
+      else run.watching.add(() => subscriber.add(end));
       if (isCommand) return session.receive({ id, type, name, input, requestId, local });
       subscriber.add(local.aborted$?.subscribe(() => fail(aborted.toJSON())));
-      session.receive({ id, type, name, input, page, recovers });
+      const change$ = new Subject<void>();
+      run?.follow(change$, false);
+      const following = run && { recovers: true, onChange: () => change$.next() };
+      session.receive({ id, type, name, input, page, recovers, ...following });
       subscriber.add(
         ended$.subscribe(() =>
           tracker.fault ? subscriber.error(endedError()) : subscriber.complete(),
@@ -101,7 +107,11 @@ export function localCalls(
   const used = (name: string, input: unknown): unknown =>
     procedureOf(sessions.runtime.app, name)?.input === null ? undefined : input;
   return {
-    command: (name, input) => observablePromise(ask('command', name, used(name, input)), scheduler),
+    command: (name, input) => {
+      const result = observablePromise(ask('command', name, used(name, input)), scheduler);
+      currentRun()?.commands.push(result.catch(noop));
+      return result;
+    },
     query: (name, input, page, options) => {
       // The caller may change the input before a subscription, or between two.
       const bytesOf = sessions.runtime.atTheCall(name, () => encodeInput(used(name, input)));

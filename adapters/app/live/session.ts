@@ -210,11 +210,19 @@ export class Session {
       const user = digestOf(textCodec.encode(this.caller.id));
       const frameBytes = Math.min(runtime.limits.frameBytes, 2 ** 30);
       const pendingCommands = Math.min(runtime.limits.pendingCommands, 2 ** 30);
+      const { fields } = this.caller;
       const history = node.tracker.history$.value;
       this.greeting = 'done';
       this.pong = {
         id,
-        answer: { type: 'pong', user, frameBytes, pendingCommands, ...(history && { history }) },
+        answer: {
+          type: 'pong',
+          user,
+          fields,
+          frameBytes,
+          pendingCommands,
+          ...(history && { history }),
+        },
         revision: gateway.revision,
       };
       this.wake();

@@ -26,7 +26,7 @@ import type { Runtime } from '../run/runtime.js';
 import { Slices } from '../../clock/slices.js';
 import { pageTimes } from '../wire/time-limits.js';
 import type { Caller } from '../model/users.js';
-import { limitError } from '../model/users.js';
+import { limitError, userKeyOf } from '../model/users.js';
 import { Budget, ReadBudget } from './budgets.js';
 import { Gateway } from './gateway.js';
 import { Logins } from './logins.js';
@@ -39,6 +39,7 @@ import type { RareWarning } from './warnings.js';
 import { rarely } from './warnings.js';
 
 export interface UserSessions extends Usage {
+  readonly id: string;
   /** The time up to which the frames of the user have used their rate. */
   framesUntil: number;
 }
@@ -102,20 +103,25 @@ export class Sessions implements SessionHost {
     });
     // A snapshot may skip a `disconnect`.
     merge(stalled$, this.queries.paused$, state.store.dropped$, this.ended$).subscribe(() => {
-      for (const id of this.users.keys()) {
-        this.end(id, closeCodes.tryAgain, 'this node has stopped, is behind, or reaches no leader');
+      for (const user of this.users.values()) {
+        end(user, closeCodes.tryAgain, 'this node has stopped, is behind, or reaches no leader');
       }
     });
     state.store.commit$.pipe(changesUnder(ownKeys.disconnect)).subscribe(({ value }) => {
       if (value !== null) this.disconnected$.next(textCodec.decode(value));
     });
-    this.disconnected$.subscribe((id) => this.end(id, closeCodes.disconnected, 'disconnected'));
+    this.disconnected$.subscribe((id) => {
+      for (const user of this.users.values()) {
+        if (user.id === id) end(user, closeCodes.disconnected, 'disconnected');
+      }
+    });
   }
 
   /** Null: the peer was closed instead. */
   open(caller: Caller, peer: Peer): Opened | null {
     const { limits } = this.runtime;
-    const user = this.users.get(caller.id) ?? { ...unused(), framesUntil: 0 };
+    const key = userKeyOf(caller);
+    const user = this.users.get(key) ?? { ...unused(), id: caller.id, framesUntil: 0 };
     const extra = user.sessions.size - limits.connections;
     // Each page may have a dead connection, which its new one replaces.
     const isRefused = extra >= 0 && extra >= [...user.sessions].filter(({ hello }) => hello).length;
@@ -129,13 +135,13 @@ export class Sessions implements SessionHost {
     }
     const session = new Session(this, caller, peer, user);
     const confirming = this.confirming$.subscribe();
-    this.users.set(caller.id, user);
+    this.users.set(key, user);
     user.sessions.add(session);
     if (extra >= 0) session.awaitRoom();
     const close = (): void => {
       session.close();
       confirming.unsubscribe();
-      if (user.sessions.delete(session) && user.sessions.size === 0) this.linger(caller.id, user);
+      if (user.sessions.delete(session) && user.sessions.size === 0) this.linger(key, user);
     };
     return { session, user, close };
   }
@@ -164,10 +170,10 @@ export class Sessions implements SessionHost {
       )
       .subscribe({ complete });
   }
+}
 
-  private end(id: string, code: number, reason: string): void {
-    for (const { peer } of this.users.get(id)?.sessions ?? []) peer.close(code, reason);
-  }
+function end({ sessions }: Usage, code: number, reason: string): void {
+  for (const { peer } of sessions) peer.close(code, reason);
 }
 
 function unused(): Usage {

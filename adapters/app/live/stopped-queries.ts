@@ -9,6 +9,7 @@ import { toKey } from '../../store/index.js';
 import { failure } from '../wire/answer.js';
 import type { RanTooLong } from '../run/run-limit.js';
 import { queryTimes } from '../wire/time-limits.js';
+import { userKeyOf } from '../model/users.js';
 import type { QueryCall, Result } from './evaluation.js';
 import { waiting } from './evaluation.js';
 
@@ -61,5 +62,5 @@ export class StoppedQueries {
 
 /** The calls of tasks have a user, but no id. */
 function userOf({ caller }: QueryCall): string {
-  return caller.id || toKey(caller.encodedUser);
+  return userKeyOf(caller) || toKey(caller.encodedUser);
 }

@@ -74,7 +74,7 @@ export class Subscriptions implements Batch {
 
   /** Returns the refusal at the limit. Throws an AppError. */
   add(
-    { id, name, input, page = firstPage, crashes = 0, recovers = false }: SubscribeFrame,
+    { id, name, input, page = firstPage, crashes = 0, recovers = false, onChange }: SubscribeFrame,
     isAwaited: boolean,
   ): Reply | null {
     const { caller, host, usage } = this;
@@ -99,6 +99,7 @@ export class Subscriptions implements Batch {
     const onStale = (): void => {
       this.stale.add(query);
       this.session.wake();
+      if (query.held.at(-1)?.answer) onChange?.();
     };
     const open = new Subscription();
     const startLater = (): void =>

@@ -1,5 +1,6 @@
 /** Compares a value with the last one of a page, once for all pages that have both. */
 import type { Answer } from '../wire/answer.js';
+import { parseJson, writeJson } from '../wire/json.js';
 import { diff } from '../wire/patch.js';
 
 export type Value = Exclude<Answer, { type: 'error' }>;
@@ -31,7 +32,7 @@ export function updateOf(sent: Value | null, value: Value, takesPatches: boolean
 }
 
 function patchOf(old = 'null', fresh = 'null'): Update | null {
-  const patch = diff(JSON.parse(old), JSON.parse(fresh));
-  const json = JSON.stringify(patch);
-  return patch && json.length < fresh.length ? { type: 'patch', json } : null;
+  const patch = diff(parseJson(old), parseJson(fresh));
+  const json = patch && writeJson(patch);
+  return json && json.length < fresh.length ? { type: 'patch', json } : null;
 }

@@ -342,13 +342,16 @@ export interface AppSchema<U extends Schema, Tables extends TableDefinitions> {
   /** The schema of the user that `authenticate` returns. */
   readonly user: U;
   /**
-   * Returns the string that identifies a user for limits, for repeated commands and for
-   * `disconnect`, as in `(user) => user.email`. It must not change between logins. If ids are
-   * unique only within a tenant, include the tenant.
+   * Returns what identifies a user for limits, for repeated commands and for `disconnect`, as in
+   * `(user) => user.email`. It must not change between logins. If ids are unique only within a
+   * tenant, include the tenant.
    *
-   * Default: the user's field `id`. Without that field, the whole object identifies the user.
+   * Default: the user's field `id`, or else the whole object. Users with the same `id` whose other
+   * fields differ then count as two, and one can't repeat a command of the other. To let a user
+   * repeat a command after a change of name or role, give `(user) => user.id`, as a login of Better
+   * Auth does.
    */
-  userId?(user: OutputOf<U>): string;
+  userId?(user: OutputOf<U>): string | number;
   /** The tables by their names, each made with `table`. */
   readonly tables: Tables;
 }

@@ -1,7 +1,10 @@
 /** Who calls, and what one user may take of a node. */
+import { sha256 } from '@noble/hashes/sha2.js';
+import { bytesToHex } from '@noble/hashes/utils.js';
 import { ConfigError } from '../../../lib/config.js';
 import { valueCodec } from '../../codec/values.js';
 import { freeze } from '../../codec/freeze.js';
+import { isRecord } from '../../codec/realms.js';
 import type { App, Kind, Procedure } from './define.js';
 import { procedureOf } from './procedures.js';
 import { AppError, codes } from '../wire/errors.js';
@@ -58,6 +61,8 @@ export interface Caller {
   readonly encodedUser: Uint8Array;
   /** JSON. */
   readonly id: string;
+  /** What `digestOfFields` returns for the user. */
+  readonly fields?: string | undefined;
   /** The server itself, which reaches internal commands and queries. */
   readonly isTrusted: boolean;
   /** An operator whose query must not read secret tables, or share the results of others. */
@@ -67,6 +72,25 @@ export interface Caller {
 /** May be the whole user. Throws what the option `userId` throws. */
 export function identityOf(app: App, user: unknown): unknown {
   return app.userId?.(user) ?? (user as { id?: unknown } | null)?.id ?? user;
+}
+
+/**
+ * Without the option `userId`, two users may have the same `id`, as in two tenants. This digest of
+ * their other fields tells them apart. Empty: there are none. Undefined: the id is known to suffice.
+ */
+export function digestOfFields(app: App, user: unknown): string | undefined {
+  if (app.userId !== undefined || identityOf(app, user) === user) return undefined;
+  const others = Object.entries(user as object).filter(
+    ([name, value]) => name !== 'id' && value !== undefined,
+  );
+  if (others.length === 0) return '';
+  const encoded = plainValues.encode(withOneOrder(Object.fromEntries(others)));
+  return bytesToHex(sha256(encoded).subarray(0, 8));
+}
+
+/** Differs between callers that may be different users. Their limits are kept under it. */
+export function userKeyOf({ id, fields = '' }: Caller): string {
+  return id + fields;
 }
 
 /** Runs the schema first, so `z.object` strips other fields. Throws a TypeError if it fails. */
@@ -79,7 +103,14 @@ export function callerOf(app: App, given: unknown, isTrusted: boolean): Caller {
   const id = identityOf(app, user);
   const encodedUser = plainValues.encode(user);
   const copy = freeze(plainValues.decode(encodedUser));
-  return { user: copy, encodedUser, id: JSON.stringify(id ?? null, withSortedFields), isTrusted };
+  const fields = digestOfFields(app, copy);
+  return {
+    user: copy,
+    encodedUser,
+    id: JSON.stringify(id ?? null, withSortedFields),
+    fields,
+    isTrusted,
+  };
 }
 
 /** The server, for a user that was checked before. */
@@ -100,6 +131,14 @@ export function reachable(
   }
   if (user !== null || !found.isPublic) return found;
   throw new AppError(codes.unauthenticated, `${name} needs a user: call it with as(user)`);
+}
+
+/** Sorts the fields at each level, and keeps the types that JSON would lose. */
+function withOneOrder(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withOneOrder);
+  if (typeof value !== 'object' || value === null || !isRecord(value)) return value;
+  const entries = Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1));
+  return Object.fromEntries(entries.map(([name, item]) => [name, withOneOrder(item)]));
 }
 
 function withSortedFields(_: string, value: unknown): unknown {

@@ -1,6 +1,7 @@
 /** What a command or query has come to, and its text in a frame. */
 import { DecodeError } from '../../codec/values.js';
 import type { AppError, ErrorFields } from './errors.js';
+import { parseJson, writeJson } from './json.js';
 
 export type Answer =
   /** Without `json`, the value is undefined. */
@@ -22,7 +23,7 @@ const heads = {
  * a command as this text, so its form must not change.
  */
 export function encodeAnswer(answer: Answer): string {
-  if (answer.type === 'error') return `${heads.error}${JSON.stringify(answer.error)},`;
+  if (answer.type === 'error') return `${heads.error}${writeJson(answer.error)},`;
   return `"type":"${answer.type}",${answer.json === undefined ? '' : `"value":${answer.json},`}`;
 }
 
@@ -32,5 +33,5 @@ export function decodeAnswer(text: string): Answer {
   if (text === nothing) return { type: 'result', json: undefined };
   if (text.startsWith(value)) return { type: 'result', json: text.slice(value.length, -1) };
   if (!text.startsWith(error)) throw new DecodeError('the outcome of a command is invalid');
-  return { type: 'error', error: JSON.parse(text.slice(error.length, -1)) as ErrorFields };
+  return { type: 'error', error: parseJson(text.slice(error.length, -1)) as ErrorFields };
 }

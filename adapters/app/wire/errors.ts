@@ -1,8 +1,7 @@
 /** The errors of commands and queries, as their callers get them. */
 import type { Outcome } from '../../errors.js';
 import { errorMessage, RequestError } from '../../errors.js';
-import { shared } from '../../shared.js';
-import { strictJson } from './json.js';
+import { parseJson, strictJson } from './json.js';
 
 /** A bad field of an input. */
 export interface InputIssue {
@@ -42,9 +41,6 @@ export const codes = {
   unauthenticated: 'rxraft/unauthenticated',
 } as const;
 
-/** For the errors whose `data` JSON has changed. Their constructor has no node to warn with. */
-const warnings = /* @__PURE__ */ shared('errorWarnings', new WeakMap<AppError, string>());
-
 /** A command or query has no result. Only with the outcome `unknown` may it have had an effect. */
 export class AppError extends RequestError {
   override readonly name: string = 'AppError';
@@ -63,9 +59,8 @@ export class AppError extends RequestError {
     { issues, data }: ErrorDetails = {},
   ) {
     super(message);
-    const dataField = fieldOf('data', data, (text) => warnings.set(this, text));
-    this.#details = `{${[...fieldOf('issues', issues), ...dataField].join()}}`;
-    Object.assign(this, JSON.parse(this.#details));
+    this.#details = `{${[...fieldOf('issues', issues), ...fieldOf('data', data)].join()}}`;
+    Object.assign(this, parseJson(this.#details));
   }
 
   toJSON(): ErrorFields {
@@ -75,7 +70,7 @@ export class AppError extends RequestError {
       message: errorMessage(this).slice(0, 1000),
       outcome:
         this.outcome === 'notApplied' || this.outcome === 'failed' ? this.outcome : 'unknown',
-      ...(JSON.parse(this.#details) as ErrorDetails),
+      ...(parseJson(this.#details) as ErrorDetails),
     };
   }
 
@@ -85,8 +80,8 @@ export class AppError extends RequestError {
   }
 }
 
-function fieldOf(name: string, value: unknown, warn?: (text: string) => void): string[] {
-  const json = strictJson(value, `the ${name} of an error`, warn);
+function fieldOf(name: string, value: unknown): string[] {
+  const json = strictJson(value, `the ${name} of an error`);
   if (json === undefined) return [];
   if (json.length <= maxDetailLength) return [`"${name}":${json}`];
   throw new TypeError(`the ${name} of an error may have at most ${maxDetailLength} characters`);
@@ -130,12 +125,8 @@ export function isUnavailable(error: unknown): error is AppError {
   return error instanceof AppError && error.code === codes.unavailable;
 }
 
-/** What the caller may see of an exception. `warn` gets the warning of `strictJson` for `data`. */
-export function publicError(error: unknown, warn?: (text: string) => void): AppError {
-  if (!(error instanceof AppError)) {
-    return new AppError(codes.internal, 'the server has failed: its log has the reason');
-  }
-  const warning = warnings.get(error);
-  if (warning !== undefined) warn?.(warning);
-  return error;
+/** What the caller may see of an exception. */
+export function publicError(error: unknown): AppError {
+  if (error instanceof AppError) return error;
+  return new AppError(codes.internal, 'the server has failed: its log has the reason');
 }

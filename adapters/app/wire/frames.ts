@@ -55,6 +55,8 @@ export interface SubscribeFrame extends Named {
   readonly page?: PageRequest | undefined;
   /** It stays open after the `error` of a `Refused`. */
   readonly recovers?: boolean | undefined;
+  /** Only in calls of the node's own program: a record that the query has read has changed. */
+  readonly onChange?: (() => void) | undefined;
 }
 
 /** `growth`: what a page, and a whole list, may gain beyond what was asked for. */
@@ -126,6 +128,8 @@ export type ServerFrame = {
     | {
         readonly type: 'pong';
         readonly user: number;
+        /** See `Caller`. */
+        readonly fields?: string | undefined;
         readonly frameBytes: number;
         readonly pendingCommands: number;
         /** It changes with each restore. A new cluster has none for a moment. */

@@ -1,4 +1,11 @@
-/** Writes JSON, warns of values that change their type, and refuses those that lose content. */
+/**
+ * Writes and reads JSON that keeps each number, and refuses the values that it would change.
+ *
+ * Any JSON parser can read the text. Infinity is `1e999`, and NaN is a `null` with a tab after it.
+ * JSON has no raw tab within a string, so no data can be mistaken for that.
+ */
+
+const nan = 'null\t';
 
 /** `JSON.stringify` overflows the stack at a few thousand levels. */
 const maxDepth = 1000;
@@ -6,8 +13,6 @@ const maxDepth = 1000;
 const maxFaults = 100;
 
 type Path = readonly (string | number)[];
-
-type Warn = (text: string) => void;
 
 interface Fault {
   readonly path: Path;
@@ -28,19 +33,60 @@ export class NotJson extends TypeError {
 /**
  * Throws a TypeError with the path of the fault. As usual in JSON, `toJSON` is called, and
  * `undefined` is left out of an object and is null in a list. `name`: such as `the result`.
- * It calls `warn` at most once, for the first value that changes its type, such as NaN.
  */
-export function strictJson(value: unknown, name: string, warn?: Warn): string | undefined {
-  return JSON.stringify(isPlain(value, maxDepth) ? value : plainCopy(value, name, false, warn));
+export function strictJson(value: unknown, name: string): string | undefined {
+  if (isPlain(value, maxDepth)) return JSON.stringify(value);
+  return writeJson(plainCopy(value, name, false));
+}
+
+/** Like `JSON.stringify`, but keeps NaN, Infinity and -0. */
+export function writeJson(value: object): string;
+export function writeJson(value: unknown): string | undefined;
+export function writeJson(given: unknown): string | undefined {
+  const write = (item: unknown): string | undefined => {
+    const value = hasToJson(item) ? item.toJSON('') : item;
+    if (typeof value === 'number') return writeNumber(value);
+    if (typeof value !== 'object' || value === null) return JSON.stringify(value);
+    if (Array.isArray(value))
+      return `[${Array.from(value, (each) => write(each) ?? 'null').join()}]`;
+    const fields = Object.entries(value).flatMap(([key, each]) => {
+      const text = write(each);
+      return text === undefined ? [] : `${JSON.stringify(key)}:${text}`;
+    });
+    return `{${fields.join()}}`;
+  };
+  return isPlain(given, maxDepth) ? JSON.stringify(given) : write(given);
+}
+
+/** Like `JSON.parse`, for a text of `writeJson`. */
+export function parseJson(text: string): unknown {
+  const value: unknown = JSON.parse(text);
+  return text.includes(nan) ? withNaN(value, JSON.parse(text.replaceAll(nan, '0'))) : value;
+}
+
+function writeNumber(value: number): string {
+  if (Number.isNaN(value)) return nan;
+  return Object.is(value, -0) ? '-0' : String(value).replace('Infinity', '1e999');
+}
+
+/** `marked`: the same value, with 0 for each null that stands for NaN. */
+function withNaN(value: unknown, marked: unknown): unknown {
+  if (value === null) return marked === null ? null : NaN;
+  if (typeof value !== 'object') return value;
+  const parts = value as Record<string, unknown>;
+  for (const key of Object.keys(parts)) {
+    parts[key] = withNaN(parts[key], Reflect.get(marked as object, key));
+  }
+  return parts;
 }
 
 /**
  * Like `strictJson`, for the frame of a page. Of an instance, it writes the data fields. It refuses
  * NaN, Infinity and an invalid date, because a schema may accept the null that JSON makes of them.
  */
-export function frameJson(frame: object, warn: Warn): string {
-  return JSON.stringify(
-    isPlain(frame, maxDepth) ? frame : plainCopy(frame, 'the input', true, warn),
+export function frameJson(frame: object): string {
+  return writeJson(
+    isPlain(frame, maxDepth) ? frame : (plainCopy(frame, 'the input', true) as object),
   );
 }
 
@@ -53,7 +99,7 @@ export function textOfPath(path: Path): string {
 export function isPlain(value: unknown, depth: number): boolean {
   if (typeof value === 'string' || typeof value === 'boolean') return true;
   if (value === null || value === undefined) return true;
-  if (typeof value !== 'object') return Number.isFinite(value);
+  if (typeof value !== 'object') return Number.isFinite(value) && !Object.is(value, -0);
   if (depth === 0) return false;
   const prototype: unknown = Object.getPrototypeOf(value);
   if (prototype === Date.prototype) return Number.isFinite((value as Date).getTime());
@@ -66,22 +112,15 @@ export function isPlain(value: unknown, depth: number): boolean {
   return true;
 }
 
-function plainCopy(root: unknown, name: string, isInput: boolean, warn?: Warn): unknown {
+function plainCopy(root: unknown, name: string, isInput: boolean): unknown {
   const path: (string | number)[] = [];
   const faults: Fault[] = [];
-  let warning: string | undefined;
   const refuse = (fault: string): void => {
     faults.push({ path: [...path], message: `is ${fault}` });
     if (faults.length === maxFaults || path.length === maxDepth) throw new NotJson(name, faults);
   };
   const copy = (given: unknown): unknown => {
     const value = hasToJson(given) ? given.toJSON(String(path.at(-1) ?? '')) : given;
-    const change = changeOf(value, isInput);
-    if (change !== null) {
-      const place = path.length > 0 ? ` at ${textOfPath(path)}` : '';
-      warning ??= `${name} has ${change.from}${place}, which arrives as ${change.to}`;
-      return value;
-    }
     const fault = faultOf(value, isInput);
     if (fault !== null) return refuse(fault);
     if (typeof value !== 'object' || value === null) return value;
@@ -98,7 +137,6 @@ function plainCopy(root: unknown, name: string, isInput: boolean, warn?: Warn): 
   };
   const whole = copy(root);
   if (faults.length > 0) throw new NotJson(name, faults);
-  if (warning !== undefined) warn?.(warning);
   return whole;
 }
 
@@ -107,20 +145,6 @@ function hasToJson(value: unknown): value is { toJSON(key: string): unknown } {
   if (typeof (value as { toJSON?: unknown } | null)?.toJSON !== 'function') return false;
   if (tagOf(value) === 'Date') return !Number.isNaN(Number(value));
   return !ArrayBuffer.isView(value) && tagOf(Object.getPrototypeOf(value)) !== 'Date';
-}
-
-/** What JSON makes of a value whose type it lacks, with advice. Null for all other values. */
-function changeOf(value: unknown, isInput: boolean): { from: string; to: string } | null {
-  if (isPlain(value, 0)) return null;
-  const invalid = invalidValueOf(value);
-  if (invalid !== null) {
-    return isInput ? null : { from: invalid, to: 'null: send null or a valid value' };
-  }
-  if (isInput && (typeof value === 'symbol' || typeof value === 'function')) {
-    return { from: `a ${typeof value}`, to: 'undefined, or as null in a list: leave it out' };
-  }
-  const isTypedArray = ArrayBuffer.isView(value) && 'length' in value;
-  return isTypedArray ? { from: 'binary data', to: 'an object: send base64 or a list' } : null;
 }
 
 /** Names a number or a date that JSON writes as null. */
@@ -132,7 +156,9 @@ function invalidValueOf(value: unknown): string | null {
 function faultOf(value: unknown, isInput: boolean): string | null {
   if (isPlain(value, 0) || Array.isArray(value)) return null;
   const invalid = invalidValueOf(value);
+  if (typeof value === 'number' && (!isInput || invalid === null)) return null;
   if (invalid !== null) return `${invalid}. Send a valid value, or null`;
+  if (ArrayBuffer.isView(value) && 'length' in value) return 'binary data. Send base64, or a list';
   if (typeof value !== 'object') return `a ${typeof value}. Convert it, or leave it out`;
   const [tag, object] = [tagOf(value), value as object];
   if (tag === 'Object' && (isInput || !isInstance(object))) return null;

@@ -52,7 +52,8 @@ export function applyPatch(old: unknown, patch: Patch): unknown {
 
 /** Whether both have the same JSON. `other` may be any value, even a circular one. */
 export function isEqual(json: unknown, other: unknown): boolean {
-  if (json === other || !isContainer(json) || !isContainer(other)) return json === other;
+  if (Object.is(json, other)) return true;
+  if (!isContainer(json) || !isContainer(other)) return false;
   if (Array.isArray(json)) {
     const isAlike = Array.isArray(other) && json.length === other.length;
     return isAlike && json.every((item, at) => isEqual(item, other[at]));

@@ -98,6 +98,7 @@ function validFrame(random: Random, id: number): Required<ClientFrame> {
         input: text,
         crashes: random.below(3),
         recovers: random.chance(0.5),
+        onChange: 'not from a page' as never,
         page: {
           size: random.oneOf(1, 2, 1000),
           after: anyCursor(random),

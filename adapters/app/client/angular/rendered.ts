@@ -1,6 +1,7 @@
 /** The values that the server has rendered. Angular carries them to the page within the HTML. */
 import type { InjectionToken } from '@angular/core';
 import { inject, makeStateKey, TransferState } from '@angular/core';
+import { parseJson, writeJson } from '../../wire/json.js';
 import type { PageRequest } from '../../wire/page.js';
 import { keyOf } from '../overlay.js';
 
@@ -20,11 +21,11 @@ export class Rendered {
 
   get(key: string): { value: unknown } | undefined {
     const text = this.texts.get(key);
-    return text === undefined ? text : (JSON.parse(text) as { value: unknown });
+    return text === undefined ? text : (parseJson(text) as { value: unknown });
   }
 
   set(key: string, value: unknown): void {
-    this.texts.set(key, JSON.stringify({ value }));
+    this.texts.set(key, writeJson({ value }));
   }
 
   delete(key: string): void {

@@ -4,6 +4,7 @@ import type { Observable, Subscription } from 'rxjs';
 import { AppError, codes, Refused } from '../../wire/errors.js';
 import { queryOf, targetOf } from '../api.js';
 import { Cell, useCell } from './cell.js';
+import { owned } from './owner.js';
 
 export interface QueryState<Value> {
   /** Undefined while it loads or is skipped, and after an error. */
@@ -137,5 +138,6 @@ export function useSubscription<Value>(
     };
   }, [query, key, cell]);
   const state = useCell(cell);
-  return state.isLoading && own.misses >= missesUntilError ? (own.failed ??= neverLoads()) : state;
+  const hasFailed = state.isLoading && own.misses >= missesUntilError;
+  return owned(hasFailed ? (own.failed ??= neverLoads()) : state, query);
 }

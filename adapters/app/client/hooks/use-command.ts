@@ -1,13 +1,20 @@
 import { useCallback, useState } from 'react';
 import type { AppError } from '../../wire/errors.js';
+import { userChanges$ } from '../user-changes.js';
 import { Cell, useCell } from './cell.js';
+import { useUserChanges } from './owner.js';
 
 export interface CommandState<Args extends unknown[], Result> {
   /** Settles as the command does. An event handler need not catch: `error` has the failure. */
   readonly run: (...input: Args) => Promise<Result>;
   readonly isPending: boolean;
-  /** Until the next `run`. */
+  /** Until the next `run`, or a change of the user. */
   readonly error: AppError | undefined;
+}
+
+interface Failure {
+  readonly error: AppError;
+  readonly userChanges: number;
 }
 
 /**
@@ -31,7 +38,7 @@ export function useCommand<Args extends unknown[], Result>(
   command: (...input: Args) => Promise<Result>,
 ): CommandState<Args, Result> {
   const [pending] = useState(() => new Cell(0));
-  const [error] = useState(() => new Cell<AppError | undefined>(undefined));
+  const [error] = useState(() => new Cell<Failure | undefined>(undefined));
   const run = useCallback(
     (...input: Args): Promise<Result> => {
       const result = command(...input);
@@ -39,12 +46,14 @@ export function useCommand<Args extends unknown[], Result>(
       pending.set(pending.get() + 1);
       error.set(undefined);
       void result.then(onSettled, (failure: unknown) => {
-        error.set(failure as AppError);
+        error.set({ error: failure as AppError, userChanges: userChanges$.value });
         onSettled();
       });
       return result;
     },
     [command, pending, error],
   );
-  return { run, isPending: useCell(pending) > 0, error: useCell(error) };
+  const last = useCell(error);
+  const isCurrent = useUserChanges() === last?.userChanges;
+  return { run, isPending: useCell(pending) > 0, error: isCurrent ? last.error : undefined };
 }

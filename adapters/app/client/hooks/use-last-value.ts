@@ -1,16 +1,21 @@
 import { useEffect, useRef } from 'react';
+import { isSameOwner, useOwner } from './owner.js';
 import type { QueryState } from './subscription.js';
 
 /**
- * Keeps the last value while a new input loads. An error or `skip` clears the kept value, but a
- * new client does not. If the user can change without a page load, give the component a `key`.
+ * Keeps the last value while a new input loads. An error, `skip`, another client or another user
+ * clears the kept value.
  *
  *     const { value: hits, isLoading } = useLastValue(useQuery(api.query.search, text));
  */
 export function useLastValue<State extends QueryState<unknown>>(state: State): State {
-  const last = useRef(state.value);
+  const { value, isLoading } = state;
+  const owner = useOwner(state);
+  const last = useRef({ value, owner });
+  // A closed client keeps its last state, which must not pass for that of the next user.
   useEffect(() => {
-    if (!state.isLoading) last.current = state.value;
-  });
-  return state.isLoading ? { ...state, value: last.current } : state;
+    if (!isLoading) last.current = { value, owner };
+  }, [value, isLoading, owner.source]);
+  if (!isLoading || !isSameOwner(last.current.owner, owner)) return state;
+  return { ...state, value: last.current.value };
 }

@@ -6,6 +6,7 @@ import type { Page } from '../../wire/page.js';
 import type { Paged, PagedOptions } from '../paged.js';
 import { openList } from '../paged.js';
 import type { Preloaded } from '../preload.js';
+import { owned } from './owner.js';
 import type { QueryState, skip } from './subscription.js';
 import { keyOf } from './subscription.js';
 import { usePreloaded } from './use-preloaded-query.js';
@@ -79,7 +80,7 @@ export function usePagedQuery<Input, Item>(
     if (progress.more !== null) progress.more();
     else progress.wantsMore = progress.shown > 0;
   }, [progress]);
-  return {
+  const state = {
     value: value?.items,
     error,
     isLoading,
@@ -87,6 +88,7 @@ export function usePagedQuery<Input, Item>(
     isLoadingMore: value?.isLoading ?? false,
     more,
   };
+  return owned(state, query);
 }
 
 /** Loads as many items as the screen has before it emits, so that a list does not shrink. */

@@ -1,8 +1,11 @@
-import { useEffect, useSyncExternalStore } from 'react';
+import { useEffect, useMemo, useSyncExternalStore } from 'react';
 import type { Observable } from 'rxjs';
 import type { Refused } from '../../wire/errors.js';
+import { parseJson } from '../../wire/json.js';
 import { targetOf } from '../api.js';
 import type { Preloaded } from '../preload.js';
+import type { Owner } from './owner.js';
+import { isSameOwner, owned, useOwner } from './owner.js';
 import type { AnyQuery, QueryState, Skippable } from './subscription.js';
 import { keyOf, openQuery, stateOf, useSubscription } from './subscription.js';
 
@@ -13,6 +16,9 @@ interface Successor {
 
 /** What has replaced each preloaded value on the screen. On a server, it stays empty. */
 const successors = new WeakMap<object, Successor>();
+
+/** For whom each preloaded value was shown first. On a server, it stays empty. */
+const owners = new WeakMap<object, Owner>();
 
 /**
  * Like `useQuery`, but has the result of `preload` until the first live value arrives. It ignores
@@ -53,13 +59,22 @@ export function usePreloaded<Value>(
     () => (isNeeded ? successors.get(preloaded) : undefined),
     () => undefined,
   );
+  const owner = useOwner(live);
+  const value = useMemo(() => preloaded && exactValueOf(preloaded), [preloaded]);
   useEffect(() => {
+    if (isOwn && !owners.has(preloaded)) owners.set(preloaded, owner);
     if (isOwn && !live.isLoading) successors.set(preloaded, { query, state: live });
   }, [isOwn, preloaded, query, live]);
-  if (!isNeeded) return live;
-  if (successor === undefined) return stateOf(preloaded.value);
+  if (!isNeeded || !isSameOwner(owners.get(preloaded) ?? owner, owner)) return live;
+  if (successor === undefined) return owned(stateOf(value), query);
   const isUsable = successor.query === query && successor.state.error === undefined;
   return isUsable ? (successor.state as QueryState<Value>) : live;
+}
+
+/** A framework may have passed the value as plain JSON. One that the program has edited stays. */
+function exactValueOf<Value>({ value, exact }: Preloaded<Value>): Value {
+  const own = exact === undefined ? value : (parseJson(exact) as Value);
+  return own === value || JSON.stringify(own) === JSON.stringify(value) ? own : value;
 }
 
 function ignoreChanges(): () => void {
