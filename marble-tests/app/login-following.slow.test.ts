@@ -1,4 +1,5 @@
 /** A login fails if the node can't follow its session, as a later Better Auth might cause. */
+import { AsyncResource } from 'node:async_hooks';
 import { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import { runWithRequestState } from '@better-auth/core/context';
@@ -21,13 +22,15 @@ async function open(options: BetterAuthOptions, change: (real: GetSession) => Ge
   const authenticate = login.authenticate(auth);
   const page = openPage(await cluster.serve('a', { authenticate }), cookie);
   const request = Object.assign(new IncomingMessage(new Socket()), { headers: { cookie } });
-  return { page, errors, outside: () => authenticate(request) };
+  const logOut = () => a.ask('sign-out', {}, cookie);
+  return { page, errors, logOut, outside: () => authenticate(request) };
 }
 
 const withOwnState =
   (real: GetSession): GetSession =>
   (request) =>
     runWithRequestState(new WeakMap(), () => real(request));
+const withOwnContext = (real: GetSession): GetSession => AsyncResource.bind(real);
 const withCache =
   (real: GetSession): GetSession =>
   (request) =>
@@ -35,12 +38,12 @@ const withCache =
 
 describe('authenticate', () => {
   it.each([
-    ['begins a request state of its own', {}, withOwnState],
+    ['leaves its async context', {}, withOwnContext],
     ['answers from the cookie cache', {}, withCache],
     [
       'hides its reads, and a plugin hides the session',
       { plugins: [customSession(async ({ user }) => ({ user }))] },
-      withOwnState,
+      withOwnContext,
     ],
   ])('fails if getSession %s', async (_, options, change) => {
     const { page, errors, outside } = await open(options, change);
@@ -48,6 +51,13 @@ describe('authenticate', () => {
     expect(page.shown).toEqual([]);
     // A call for a single request follows nothing.
     expect(await outside()).toMatchObject({ name: ann.name });
+  });
+
+  it('follows a getSession that begins a request state of its own', async () => {
+    const { page, logOut } = await open({}, withOwnState);
+    await expect.poll(() => page.shown).toEqual([ann.name]);
+    await logOut();
+    await expect.poll(() => page.shown).toEqual([ann.name, 'rxraft/unauthenticated']);
   });
 
   it('accepts a session that a hook makes, and that is not stored', async () => {

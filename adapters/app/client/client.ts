@@ -167,7 +167,7 @@ export class Client implements PageCalls, ConnectionEvents {
   private end(status: ConnectionStatus, error: AppError): void {
     if (this.ended !== null) return;
     this.ended = error;
-    if (this.server !== null) countUserChange();
+    if (this.server !== null) countUserChange(status.type === 'closed');
     this.status$.next(status);
     this.commands.failAll(error);
     this.queries.end(status.type === 'closed' ? null : error);

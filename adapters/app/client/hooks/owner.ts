@@ -1,7 +1,7 @@
 /** Says whose data a state of a hook has, so that no hook keeps it for another user. */
 import { useSyncExternalStore } from 'react';
 import { targetOf } from '../api.js';
-import { userChanges$ } from '../user-changes.js';
+import { userChanges } from '../user-changes.js';
 
 export interface Owner {
   /** The client of a query, or a function of the program. Undefined: no hook has made the state. */
@@ -34,10 +34,10 @@ function sourceOf(query: object): object {
 }
 
 function countOfChanges(): number {
-  return userChanges$.value;
+  return userChanges.count;
 }
 
 function onUserChange(listener: () => void): () => void {
-  const subscription = userChanges$.subscribe(listener);
+  const subscription = userChanges.noticed$.subscribe(listener);
   return () => subscription.unsubscribe();
 }

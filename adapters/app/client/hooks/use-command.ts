@@ -1,6 +1,6 @@
 import { useCallback, useState } from 'react';
 import type { AppError } from '../../wire/errors.js';
-import { userChanges$ } from '../user-changes.js';
+import { userChanges } from '../user-changes.js';
 import { Cell, useCell } from './cell.js';
 import { useUserChanges } from './owner.js';
 
@@ -46,7 +46,7 @@ export function useCommand<Args extends unknown[], Result>(
       pending.set(pending.get() + 1);
       error.set(undefined);
       void result.then(onSettled, (failure: unknown) => {
-        error.set({ error: failure as AppError, userChanges: userChanges$.value });
+        error.set({ error: failure as AppError, userChanges: userChanges.count });
         onSettled();
       });
       return result;
