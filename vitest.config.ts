@@ -78,7 +78,10 @@ const browserProjects = [
     optimizeDeps: {
       include: [
         '@foxglove/crc',
+        '@noble/ciphers/aes.js',
+        '@noble/ciphers/utils.js',
         '@noble/hashes/sha2.js',
+        '@noble/hashes/utils.js',
         'croner',
         'fast-check',
         'idb',

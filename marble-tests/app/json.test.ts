@@ -202,6 +202,14 @@ it('keeps the numbers in a stored result, a preloaded value and an optimistic up
   ]);
 });
 
+it('names NaN and Infinity for an operator', async () => {
+  const cluster = new SteppedCluster(measures);
+  const admin = cluster.adminOfB();
+  const picked = await cluster.settle(admin.run({ name: 'pick', input: '0', user: '"ann"' }));
+  const patched = await cluster.settle(admin.run({ name: 'patched', user: '"ann"' }));
+  expect([picked, patched]).toEqual([{ $number: 'NaN' }, [padding, picked, picked]]);
+});
+
 it('refuses bytes in a result by their path, and undoes the command', async () => {
   const cluster = new SteppedCluster(measures);
   const { command, query } = cluster.connect('ann');

@@ -5,7 +5,7 @@ import { APIError, createAuthMiddleware } from 'better-auth/api';
 import { customSession } from 'better-auth/plugins/custom-session';
 import { organization } from 'better-auth/plugins/organization';
 import { BehaviorSubject, first, firstValueFrom } from 'rxjs';
-import { describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, expectTypeOf, it, onTestFinished } from 'vitest';
 import { defineLogin } from '../../adapters/app/auth/index.js';
 import { closeCodes } from '../../adapters/app/wire/frames.js';
 import { startApp } from '../../adapters/app/node.js';

@@ -2,7 +2,7 @@
 import type { Observable } from 'rxjs';
 import { firstValueFrom } from 'rxjs';
 import * as v from 'valibot';
-import { expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
+import { expect, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
 import { defineApp, table } from '../../adapters/app/index.js';
 import { SteppedCluster } from './stepped-cluster.js';
@@ -44,22 +44,6 @@ it('infers inputs and results from valibot and zod', async () => {
   // @ts-expect-error The page gives the input of the schema, not its output.
   const invalid = page.command.post({ at: 1 });
   await expect(cluster.settle(invalid)).rejects.toThrow('the input is invalid: at:');
-});
-
-it('sends NaN as null, and warns once for each procedure', async () => {
-  const warn = vi.spyOn(console, 'warn').mockReturnValue();
-  onTestFinished(() => warn.mockRestore());
-  const rating = () => ({ stars: [NaN] });
-  const cluster = new SteppedCluster(app({ rate: command(rating), rating: query(rating) }));
-  for (const id of ['ann', 'bob']) {
-    const page = cluster.connect({ id });
-    const values = [page.command.rate(), firstValueFrom(page.query.rating())];
-    expect(await cluster.settle(Promise.all(values))).toEqual(Array(2).fill({ stars: [null] }));
-  }
-  expect(warn.mock.calls.flat().sort()).toEqual([
-    expect.stringMatching(/^command rate: .*stars\.0/),
-    expect.stringMatching(/^query rating: .*stars\.0/),
-  ]);
 });
 
 // @ts-expect-error There is no such field.

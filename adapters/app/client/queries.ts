@@ -164,7 +164,7 @@ export class Queries {
     this.sync();
   }
 
-  /** Before the first frames for another user: fails the queries whose values they do not replace. */
+  /** Fails the queries whose values the first frames for another user do not replace. */
   failUnanswered(frames: readonly ServerFrame[], error: AppError): void {
     const answered = new Set(frames.filter(replacesValue).map(({ id }) => id));
     for (const query of [...this.byId.values()]) {

@@ -76,7 +76,7 @@ export function identityOf(app: App, user: unknown): unknown {
 
 /**
  * Without the option `userId`, two users may have the same `id`, as in two tenants. This digest of
- * their other fields tells them apart. Empty: there are none. Undefined: the id is known to suffice.
+ * their other fields tells them apart. Empty: there are none. Undefined: the id suffices.
  */
 export function digestOfFields(app: App, user: unknown): string | undefined {
   if (app.userId !== undefined || identityOf(app, user) === user) return undefined;

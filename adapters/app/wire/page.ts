@@ -15,8 +15,9 @@ export interface Page<Item> {
   items: Item[];
   hasMore: boolean;
   /**
-   * For `paged`. `count`: the records up to `end`. `splits`: where to cut a large page. `list`
-   * changes when the query selects another list.
+   * For `paged`. The texts are encrypted. `count`: the records up to `end`, also those that the
+   * query removes from `items`. `splits`: where to cut a large page. `list` changes when the query
+   * selects another list.
    */
   cursors: { end: string | null; count: number; splits: string[]; list: string };
 }
