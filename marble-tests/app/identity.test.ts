@@ -53,7 +53,7 @@ it.each<[string, User, string, typeof byTenant?]>([
   expect(await pay(second, 'b')).toEqual(expected);
   expect(await pay(acme, 'c')).toBe('receipt 1 of acme');
   expect(await cluster.select((db) => db.paid.count())).toBe(
-    /^receipt 2/.test(String(expected)) ? 2 : 1,
+    expected !== refusal && expected.startsWith('receipt 2') ? 2 : 1,
   );
 });
 
@@ -114,7 +114,7 @@ it("ends a query that can't replace the value of the previous user at once", asy
   const shown: string[] = [];
   page.query.all().subscribe({
     next: (value) => shown.push(value),
-    error: ({ code }: AppError) => shown.push(code),
+    error: (error: unknown) => shown.push((error as AppError).code),
   });
   await cluster.until(() => shown.length > 0);
   page.logIn(big);

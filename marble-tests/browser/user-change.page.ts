@@ -34,7 +34,8 @@ function open() {
   const cluster = new AppCluster(mail, { ids: ['a'] });
   const ann = pageWithLogin(cluster, mail, 'ann');
   onTestFinished(async () => {
-    act(() => [ann.close(), void cluster.stop()]);
+    ann.close();
+    void cluster.stop();
     await pass(1000);
   });
   return { cluster, ann };
