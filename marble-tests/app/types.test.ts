@@ -1,6 +1,5 @@
 /** Types from the schemas to the page. The compiler checks this file. */
 import type { Observable } from 'rxjs';
-import { firstValueFrom } from 'rxjs';
 import * as v from 'valibot';
 import { expect, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
