@@ -1,4 +1,5 @@
 /** The library runs in another program's process: it sets no V8 flag and forces no collection. */
+import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 
@@ -25,9 +26,18 @@ it('opens no inspector session, and only asks whether a debugger can attach', ()
   expect(uses).toEqual(["'node:inspector').url() !== undefined;"]);
 });
 
+it('makes one AsyncLocalStorage, for which this Node sets no promise hook', () => {
+  const makers = sources.filter(({ text }) => /new .*AsyncLocalStorage/.test(text));
+  expect(makers.map(({ path }) => path)).toEqual(['adapters/app/live/login-run.ts']);
+  // A hook gives each promise an async id.
+  const program = `const { AsyncLocalStorage, executionAsyncId } = require('node:async_hooks');
+    new AsyncLocalStorage().run(1, async () => console.log(await '', executionAsyncId()));`;
+  expect(spawnSync(process.execPath, ['-e', program], { encoding: 'utf8' }).stdout).toBe(' 0\n');
+});
+
 it.each([
   ['sets a flag', /setFlagsFromString|expose[-_]gc/],
-  ['sets a promise hook or an async hook', /promiseHooks|createHook|new .*AsyncLocalStorage/],
+  ['sets a promise hook or an async hook', /promiseHooks|createHook/],
   ['calls the collector', /\bgc(\?\.)?\(|\.gc\b|\{ gc \}/],
   ['provokes a collection with an unused buffer', /^\s*Buffer\.alloc\w*\([^()]*\);/m],
 ])('no file %s', (_, pattern) => {

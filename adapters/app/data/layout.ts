@@ -43,6 +43,8 @@ export const ownKeys = {
   holders: '$holders/',
   /** Present from `rxraft hold` or a restore until `rxraft resume`. */
   hold: '$hold',
+  /** The secret with which the cursors of pages are encrypted. */
+  cursors: '$cursors',
   /** The names of the secret tables. */
   secrets: '$secrets',
   /** The triggers that have begun. */

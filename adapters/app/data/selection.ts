@@ -146,7 +146,8 @@ export class Selected implements Selection<unknown, unknown> {
     const values = prefix.slice((index ?? table).prefix.length);
     const identity = keyOfText(JSON.stringify([index?.fields, textPrefix])) + values;
     const range = this.#range();
-    const page = pageOf({ reader, prefix, order, identity, isReversed, range }, request);
+    const cipher = this.#source.reader.state.cursors.cipherOf(this.#source.reader);
+    const page = pageOf({ reader, cipher, prefix, order, identity, isReversed, range }, request);
     return { ...page, items: this.#readEach(page.items, (found) => this.#entryOf(found)) };
   }
 

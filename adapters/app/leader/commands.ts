@@ -12,9 +12,9 @@ import { AppError, codes, isUnavailable, publicError } from '../wire/errors.js';
 import { cancelCall } from '../wire/frames.js';
 import type { Failure } from '../run/error-context.js';
 import type { Runtime } from '../run/runtime.js';
-import { isFault, jsonWarningOf } from '../run/runtime.js';
+import { isFault } from '../run/runtime.js';
 import { commandTimes } from '../wire/time-limits.js';
-import { plainValues, reachable } from '../model/users.js';
+import { digestOfFields, plainValues, reachable } from '../model/users.js';
 import type { Work } from './attempts.js';
 import type { Batch, Call } from './calls.js';
 import { decodeBatch, disconnectCall, encodeOutcomes, isOfProgram } from './calls.js';
@@ -132,6 +132,9 @@ export class Commands {
         call,
       };
     });
+    const fields = batch.calls.some(({ owner }) => owner !== '')
+      ? digestOfFields(this.runtime.app, plainValues.decode(batch.user))
+      : undefined;
     const ran: Ran = { outcomes: [], faults: [] };
     let length = 0;
     let held: Outcome | undefined;
@@ -140,7 +143,7 @@ export class Commands {
       this.callsBegun += 1;
       try {
         const run = (): Answer => this.runOne(draft, batch, command, ran);
-        const outcome = runOnce(draft, this.runtime.limits, command.call, run);
+        const outcome = runOnce(draft, this.runtime.limits, command.call, fields, run);
         ran.outcomes.push(outcome);
         length += lengthOf(outcome.answer);
         // If an answer that is not stored gets lost, its call runs again, but not after the next.
@@ -178,7 +181,6 @@ export class Commands {
     const { isTrusted } = batch;
     const { name } = work.call;
     if (name === cancelCall) return done;
-    const warn = jsonWarningOf(this.runtime, work.name);
     let user: unknown;
     try {
       user = plainValues.decode(batch.user);
@@ -193,24 +195,23 @@ export class Commands {
         return done;
       }
       const serverCall = isOfProgram(batch) && this.serverCalls.get(name);
-      if (serverCall)
-        return this.pipeline.attempt(work, () => resultOf(serverCall(draft, input), warn));
+      if (serverCall) return this.pipeline.attempt(work, () => resultOf(serverCall(draft, input)));
       const command = reachable(app, 'command', name, { user, isTrusted });
       if (work.call.isRepeated === null) this.prove(work.call);
-      const run = (): Answer => resultOf(runCommand(app, draft, command, { user, input }), warn);
+      const run = (): Answer => resultOf(runCommand(app, draft, command, { user, input }));
       return this.pipeline.attempt(work, () => draft.run('a command', limits.recordsRead, run));
     } catch (error) {
       if (isUnavailable(error)) throw error;
       const kind = name.startsWith(presenceCall) ? 'presence' : 'command';
       const failed = { kind, name: work.procedure || undefined, user } as const;
       if (isFault(error)) faults.push([error, work.name, failed]);
-      return failure(publicError(error, warn));
+      return failure(publicError(error));
     }
   }
 }
 
-function resultOf(value: unknown, warn: (text: string) => void): Answer {
-  const json = strictJson(value, 'the result', warn);
+function resultOf(value: unknown): Answer {
+  const json = strictJson(value, 'the result');
   if ((json?.length ?? 0) <= maxResultLength) return { type: 'result', json };
   const rule = `the result of a command has at most ${maxResultLength} characters`;
   throw new AppError(codes.limit, `${rule}: use a query`);

@@ -24,7 +24,22 @@ const shortOutcomeLength = 256;
 /** The parts of the budget by which outcomes may exceed it, so that a full store still answers. */
 const reserves = { withoutWrites: 1 / 16, overwrite: 1 / 8, cancel: 1 / 4 };
 
-type Stored = readonly [sequence: number, name: string, digest: number, answer: string];
+type Stored = readonly [
+  sequence: number,
+  name: string,
+  digest: number,
+  answer: string,
+  fields?: string,
+];
+
+const otherUser = failure(
+  new AppError(
+    codes.invalid,
+    'the requestId may belong to another user with the same id, whose other fields differ: ' +
+      'give defineApp the option userId, which says what identifies a user',
+    'unknown',
+  ),
+);
 
 export interface Outcome {
   readonly answer: Answer;
@@ -32,14 +47,22 @@ export interface Outcome {
   readonly isStored: boolean;
 }
 
-export function runOnce(draft: Draft, limits: UserLimits, call: Call, run: () => Answer): Outcome {
+/** `fields`: what `digestOfFields` returns for the user of the call. */
+export function runOnce(
+  draft: Draft,
+  limits: UserLimits,
+  call: Call,
+  fields: string | undefined,
+  run: () => Answer,
+): Outcome {
   const { name, owner, sequence } = call;
   const prefix = prefixOf(call);
   const key = prefix + keyOfText(call.requestId);
   const digest = digestOf(call.input);
   const stored = storedAt(draft, key);
   if (stored !== null && stored[0] >= sequence) {
-    return { answer: repeated(stored, call, digest), isStored: true };
+    const answer = mayBeOfOther(stored, fields) ? otherUser : repeated(stored, call, digest);
+    return { answer, isStored: true };
   }
   const { length: kept } = draft.writes;
   const { room } = draft;
@@ -72,7 +95,8 @@ export function runOnce(draft: Draft, limits: UserLimits, call: Call, run: () =>
       return refuse(new AppError(codes.full, storeIsFull(draft.state)));
     }
   }
-  draft.put(key, encodeList([sequence, name, digest, text] satisfies Stored));
+  const own = [sequence, name, digest, text] as const;
+  draft.put(key, encodeList((fields ? [...own, fields] : own) satisfies Stored));
   return { answer, isStored: true };
 }
 
@@ -98,6 +122,15 @@ function prefixOf({ owner }: Pick<Call, 'owner'>): Key {
 function storedAt(draft: Draft, key: Key): Stored | null {
   const record = draft.get(key);
   return record && (decodeList(valueOf(record)) as Stored);
+}
+
+/**
+ * An outcome of 0.8 has no digest of its user. If it has a sequence, its request id is a random one
+ * of `connect`, which no other page knows.
+ */
+function mayBeOfOther([sequence, , , , stored]: Stored, fields: string | undefined): boolean {
+  if (fields === undefined || (stored === undefined && sequence > 0)) return false;
+  return (stored ?? '') !== fields;
 }
 
 function repeated([sequence, name, digest, text]: Stored, call: Call, ownDigest: number): Answer {
