@@ -65,7 +65,12 @@ import { warnOfMissingFields } from './run/missing-fields.js';
 import type { Runtime } from './run/runtime.js';
 import { nodeTimes, queryTimes } from './wire/time-limits.js';
 import { runTriggers } from './leader/trigger-duties.js';
-import { dismissCall, dismissTrigger } from './leader/trigger-entries.js';
+import {
+  allowMissed,
+  allowMissedCall,
+  dismissCall,
+  dismissTrigger,
+} from './leader/trigger-entries.js';
 import { triggerStatuses } from './data/trigger-status.js';
 
 export interface AppMachine extends Machine {
@@ -126,7 +131,8 @@ function serve(
     .set(holdCall, (draft) => beginHold(draft, tracker.current.term))
     .set(cancelAllCall, (draft, input) => cancelSome(draft, input as CancelAll))
     .set(resumeCall, endHold)
-    .set(dismissCall, dismissTrigger);
+    .set(dismissCall, dismissTrigger)
+    .set(allowMissedCall, allowMissed);
   const commands = new Commands(runtime, pipeline, scheduler, serverCalls);
   const free$ = merge(
     defer(() => new Timers(runtime, node, pipeline).run()),

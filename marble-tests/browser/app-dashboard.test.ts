@@ -224,9 +224,18 @@ it('follows a trigger through a failed pass, its repair, and missed changes', as
   await second.command.put(1);
   await shown.getByText('Active.').waitFor();
   await second.stop();
-  await deploy({}).command.put(2);
-  await shown.getByText('rxraft dismiss revenue').waitFor();
+  const third = deploy({});
+  await expect(third.command.put(2)).rejects.toThrow('lacks the trigger revenue');
   await shown.getByText(/Absent.*missing on a/).waitFor();
+  await fetch(`http://${listen}/app`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ type: 'dismiss', name: 'revenue' }),
+  });
+  await third.command.put(2);
+  await third.stop();
+  await deploy({ revenue }).started;
+  await shown.getByText('rxraft dismiss revenue').waitFor();
   const metrics = await (await fetch(`http://${listen}/metrics`)).text();
   expect(metrics).toMatch('rxraft_app_trigger_missed_changes{name="revenue",table="orders"} 1');
 });

@@ -154,11 +154,13 @@ it('changes the shape of 100,000 records, and fails no request', async () => {
 
   for (const [at, { adds, removes }] of steps.entries()) {
     const figures = await load.during(async () => {
-      for (const server of servers) await server.deploy(modules[at] ?? '');
       if (adds === undefined) {
-        const dismissal = new Run(['dismiss', removes, '--nodes', Object.values(nodes).join()]);
+        const addresses = Object.values(nodes).join();
+        const dismissal = new Run(['dismiss', removes, '--allow-missed', '--nodes', addresses]);
         expect((await dismissal.ended).code, dismissal.output).toBe(0);
-      } else {
+      }
+      for (const server of servers) await server.deploy(modules[at] ?? '');
+      if (adds !== undefined) {
         await until(`${adds} is complete`, async () => (await stateOf(adds)).isComplete, 1_200_000);
         expect(await stateOf(adds)).toEqual({ isComplete: true, hasMissed: false });
       }

@@ -28,7 +28,7 @@ it('a total includes stored orders, and is repaired after a rollback', async () 
   const [listen = ''] = await freeAddresses(1);
   const folder = temporaryFolder();
   const { shell, type } = terminal(folder, listen);
-  const [first = '', repair = '', ...rest] = consoleBlocks(guide.text);
+  const [first = '', allow = '', repair = '', ...rest] = consoleBlocks(guide.text);
   expect([...rest, ...guide.compileErrors()]).toEqual([]);
   const { shop } = await guide.start<{ shop: App }>(guide.programs[0] ?? '', 'shop');
   const earlier = { ...shop, procedures: {} };
@@ -48,7 +48,12 @@ it('a total includes stored orders, and is repaired after a rollback', async () 
   );
   expect(await type(first)).toEqual([0, 0]);
   await deploy(earlier);
-  await shell(`rxraft set orders/o3 '{"cents":300}'`);
+  const order = `rxraft set orders/o3 '{"cents":300}'`;
+  expect((await shell(order)).stderr).toContain('the leader lacks the trigger revenue');
+  await deploy(shop);
+  expect(await type(allow)).toEqual([0]);
+  await deploy(earlier);
+  await shell(order);
   await deploy(shop);
   await type(status);
   expect(await type(repair)).toEqual([0, 0]);

@@ -20,6 +20,10 @@ export class Run {
   migrations = 0;
   /** The versions after whose first leader an older program has led. */
   readonly interrupted = new Set<number>();
+  /** The triggers that an operator has dismissed. */
+  readonly dismissed = new Set<string>();
+  /** Those that the operator dismisses now. */
+  dismissing: readonly string[] = [];
   /** How often each situation has occurred. */
   readonly counts = new Map<string, number>();
   private newestLeader = 1;
@@ -101,6 +105,7 @@ export class ShopModel {
     hold(hasMissed || !last?.hasMissed, `${name} no longer reports its missed changes`);
     if (hasMissed) {
       if (!last?.hasMissed) run.count(`missed changes ${isComplete ? 'after' : 'during'} a pass`);
+      hold(run.dismissed.has(name), `${name} has missed changes without a dismissal`);
       return hold(run.interrupted.has(version), `${name} has missed changes under its own leaders`);
     }
     const passed = isComplete ? rows : rows.slice(0, total.count);

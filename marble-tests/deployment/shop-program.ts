@@ -99,13 +99,21 @@ function triggersOf({ trigger }: ReturnType<typeof builderOf>, program: Program)
   });
   return {
     ...Object.fromEntries(sums),
-    checkOut: trigger('carts', ({ db }, { key, after }) => {
-      db.orders.set(key, orderBy('another trigger'));
-      if (after) db.orders.set(key, after);
-    }),
-    refuse: trigger('orders', (_, { after }) => {
-      if (after?.door.startsWith('forbidden')) throw new Refused('forbidden');
-    }),
+    checkOut: trigger(
+      'carts',
+      ({ db }, { key, after }) => {
+        db.orders.set(key, orderBy('another trigger'));
+        if (after) db.orders.set(key, after);
+      },
+      { existing: false },
+    ),
+    refuse: trigger(
+      'orders',
+      (_, { after }) => {
+        if (after?.door.startsWith('forbidden')) throw new Refused('forbidden');
+      },
+      { existing: false },
+    ),
   };
 }
 

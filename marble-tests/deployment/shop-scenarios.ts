@@ -4,7 +4,7 @@ import { deployFaults, networkFaults } from './app-faults.js';
 import type { Member } from './cluster.js';
 import { clusterFaults, fileFaults } from './file-faults.js';
 import type { Shop } from './shop-program.js';
-import { orderCount } from './shop-program.js';
+import { orderCount, sumsOf } from './shop-program.js';
 import { ShopWorkload } from './shop-workload.js';
 import type { WorkloadCluster } from './workload.js';
 import { simulateWorkload, workloadFaults } from './workload.js';
@@ -69,6 +69,7 @@ const scenarios = {
     wanted: [
       'missed changes during a pass',
       'missed changes after a pass',
+      'a write that a trigger would miss',
       'the exact end of a pass',
     ],
   },
@@ -101,6 +102,11 @@ async function rollBack(cluster: ShopCluster): Promise<void> {
   const migrates = random.chance(0.3);
   if (migrates) workload.run.migrations += 1;
   const members = cluster.shuffled().slice(migrates ? 0 : random.below(2));
+  if (migrates || random.chance(0.6)) {
+    const lacking = sumsOf(workload.run.version).filter((sum) => sum.version > version);
+    const others = version === 1 ? ['checkOut', 'refuse'] : [];
+    workload.run.dismissing = [...lacking.map(({ name }) => name), ...others];
+  }
   for (const member of members) await restart(cluster, version, member);
   await cluster.applied(5, members);
 }
@@ -154,6 +160,7 @@ async function withinPass(cluster: ShopCluster, deploy: Fault, fault: Fault): Pr
   if (model.isPassing) run.count('a fault within a pass');
   await fault(cluster);
   await cluster.recover();
+  run.dismissing = [];
   for (const member of cluster.members) {
     if (member.version < run.version) await restart(cluster, run.version, member);
   }

@@ -103,7 +103,11 @@ export class ShopWorkload implements Workload {
   }
 
   connect(): User {
-    return { load$: this.repeated(600, () => this.edit()), isSettled: () => Promise.resolve(true) };
+    const load$ = merge(
+      this.repeated(600, () => this.edit()),
+      this.repeated(200, () => this.dismiss()),
+    );
+    return { load$, isSettled: () => Promise.resolve(true) };
   }
 
   quiesce(): void {
@@ -178,13 +182,25 @@ export class ShopWorkload implements Workload {
         set('forbidden if the leader has triggers'),
       ],
     );
+    return this.ask({ type: 'edit', edits });
+  }
+
+  private dismiss(): Observable<never> {
+    for (const name of this.run.dismissing) {
+      this.run.dismissed.add(name);
+      this.ask({ type: 'allowMissed', name });
+    }
+    return EMPTY;
+  }
+
+  private ask(body: AdminRequest): Observable<never> {
     const { address, host } = this.cluster.any();
     const createConnection = () => net.connect({ host, port: Number(address.split(':')[1]) });
     const headers = { 'content-type': 'application/json' };
     request(`http://${address}/app`, { method: 'POST', headers, createConnection })
       .on('response', (response) => response.resume())
       .on('error', () => undefined)
-      .end(JSON.stringify({ type: 'edit', edits }));
+      .end(JSON.stringify(body));
     return EMPTY;
   }
 
@@ -231,13 +247,17 @@ export class ShopWorkload implements Workload {
     const text = `${source}: ${String(error)}`;
     if (/system is down|timeoutMs/.test(text)) return;
     if (source.includes('the pass of')) this.run.count('a throw within a pass');
+    if (text.includes('lacks the trigger')) this.run.count('a write that a trigger would miss');
     this.cluster.note(`onError: ${text}`);
     this.hold(isExcused(error) || isPauseOfTask(text, this.cluster), text);
   }
 }
 
 function isExcused(error: unknown): boolean {
-  return isUnavailable(error) || /unlucky|leaders (in a row )?were lost/.test(String(error));
+  return (
+    isUnavailable(error) ||
+    /unlucky|lacks the trigger|leaders (in a row )?were lost/.test(String(error))
+  );
 }
 
 function causeOf({ message }: AppError, signal: AbortSignal): string {

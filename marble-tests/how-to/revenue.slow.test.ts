@@ -69,11 +69,13 @@ it('shows nothing after a rollback, until a new trigger has filled new tables', 
   const shop = new Shop(program);
   await shop.import('orders', orders(30));
   await expectExactReport(shop);
+  await shop.settle(shop.admin.allowMissed('revenue'));
   await shop.deploy(earlier);
   await shop.delete('orders', 'o1');
   await shop.deploy(program);
   expect(await reportOf(shop)).toBeNull();
   const renamed = code.replace(/revenue|spenders|months(?!: db)/g, '$&2');
   await shop.deploy((await load(renamed)).shop);
+  await shop.settle(shop.admin.dismiss('revenue'));
   await expectExactReport(shop);
 });

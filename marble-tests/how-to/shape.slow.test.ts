@@ -61,8 +61,8 @@ class ServingShop extends Shop {
     await this.roll(step(3));
     await this.failOver();
     expect(await this.awaitPass('dropCents')).toMatchObject({ hasMissed: false });
-    await this.roll(step(4));
     await this.dismiss('dropCents');
+    await this.roll(step(4));
     const expected = this.amounts.map((cents) => ({ price: { cents, currency: 'EUR' } }));
     expect(Object.values(await this.records('orders'))).toEqual(expected);
     expect(this.statusOfB?.triggers ?? []).toEqual([]);
@@ -70,7 +70,7 @@ class ServingShop extends Shop {
   }
 
   async dismiss(name: string): Promise<void> {
-    await this.settle(this.admin.dismiss(name));
+    await this.settle(this.admin.allowMissed(name));
   }
 }
 
@@ -82,8 +82,8 @@ it('serves the right amounts through all four deploys, with edits and failovers'
   expect(await shop.awaitPass('fillPrice')).toMatchObject({ hasMissed: false });
   await shop.edit(1, { cents: 7 });
   await shop.edit(2, { cents: 8, price: { cents: 2, currency: 'EUR' } });
-  await shop.roll(step(2));
   await shop.dismiss('fillPrice');
+  await shop.roll(step(2));
   await shop.finish();
 });
 
@@ -92,14 +92,15 @@ it('repairs what an old leader has written, by a pass under a new name', async (
   await shop.fill(50);
   await shop.roll(step(1));
   await shop.awaitPass('fillPrice');
+  await shop.dismiss('fillPrice');
   await shop.roll(step(0));
   await shop.roll(step(1));
   expect(await shop.awaitPass('fillPrice')).toMatchObject({ hasMissed: true });
   await shop.roll((await load(shapePrograms()[1]?.replace('fillPrice', 'again') ?? '')).shop);
   await shop.dismiss('fillPrice');
   expect(await shop.awaitPass('again')).toMatchObject({ hasMissed: false });
-  await shop.roll(step(2));
   await shop.dismiss('again');
+  await shop.roll(step(2));
   await shop.finish();
 });
 
@@ -108,6 +109,12 @@ it('serves the right amounts when each later deploy is rolled back once', async 
   await shop.fill(50);
   await shop.roll(step(1));
   await shop.awaitPass('fillPrice');
-  for (const number of [2, 1, 2, 3, 2, 3, 4, 3, 4]) await shop.roll(step(number));
+  let last = 1;
+  for (const number of [2, 1, 2, 3, 2, 3, 4, 3, 4]) {
+    if (last === 1) await shop.dismiss('fillPrice');
+    if (last === 3) await shop.dismiss('dropCents');
+    await shop.roll(step(number));
+    last = number;
+  }
   expect(shop.reported).toEqual([]);
 });

@@ -20,9 +20,13 @@ const { app, command, query, trigger } = defineApp({
 
 const counter = app({
   ...(process.argv.includes('--trigger') && {
-    seen: trigger('counts', ({ db }, { key }) => {
-      if (key === 'all') db.counts.set('seen', (db.counts.get('seen') ?? 0) + 1);
-    }),
+    seen: trigger(
+      'counts',
+      ({ db }, { key }) => {
+        if (key === 'all') db.counts.set('seen', (db.counts.get('seen') ?? 0) + 1);
+      },
+      { existing: false },
+    ),
   }),
   add: command(z.number(), ({ db, schedule }, by) => {
     if (by < 0) throw new Refused('negative');

@@ -2,7 +2,7 @@
 import type { Key } from '../../store/index.js';
 import { allKeys, keyAfter, keyOf, withPrefix } from '../../store/index.js';
 import { timerTimes } from '../wire/time-limits.js';
-import { triggerMismatches, triggerNotices } from './trigger-status.js';
+import { triggerMismatches, triggerNotices, undecidedNotices } from './trigger-status.js';
 import type { AppState } from './app-state.js';
 import { fillText } from './app-state.js';
 import type { MigrationFailure } from './indexes.js';
@@ -46,7 +46,8 @@ export function noticeOf(state: AppState): string | undefined {
 
 /** Why the node can't serve all tables now. */
 export function unreadinessOf(state: AppState): string | undefined {
-  return [...fillNotices(state), ...migrationNotices(state)].join('; ') || undefined;
+  const notices = [...fillNotices(state), ...migrationNotices(state), ...undecidedNotices(state)];
+  return notices.join('; ') || undefined;
 }
 
 /** The data does not fit the migrations, tables, triggers or unique indexes of the program. */

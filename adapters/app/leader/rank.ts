@@ -2,7 +2,7 @@
  * Lets a node lead whose program fits the data. Only a leader migrates, and a node is not ready
  * before that. Under an old leader, a rolling deploy would never get past its first node.
  * A node that fills an index leads only if no other can. It needs no leader to complete that.
- * The same holds for a node that lacks a trigger, because its writes would pass the trigger by.
+ * The same holds for a node that would refuse writes, because it lacks a trigger or can't begin one.
  */
 import type { Observable } from 'rxjs';
 import { distinctUntilChanged, map, merge, startWith, switchMap, timer } from 'rxjs';
@@ -12,6 +12,7 @@ import { revisionAt, revisionOf } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import type { TableLayout } from '../data/layout.js';
 import { ownKeys } from '../data/layout.js';
+import { undecidedNotices } from '../data/trigger-status.js';
 import { migrationTimes } from '../wire/time-limits.js';
 import { codeOf, lostLeaders } from './migration-batch.js';
 
@@ -28,7 +29,9 @@ export function rankByProgram(state: AppState, node: NodeView): Observable<Rank>
     if (filling.size > 0) return yielding();
     if (tables.some((table) => state.missingMigration(table))) return 'last';
     const open = tables.filter((table) => state.openMigration(table));
-    const lacksTrigger = state.tryRead(() => state.triggers.absent.length > 0);
+    const lacksTrigger = state.tryRead(
+      () => state.triggers.absent.length > 0 || undecidedNotices(state).length > 0,
+    );
     if (open.length === 0) return lacksTrigger ? yielding() : 'usual';
     return open.every((table) => couldNotBegin(state, table, startRevision)) ? 'last' : 'first';
   };

@@ -7,8 +7,9 @@ import type { Observable } from 'rxjs';
 import { merge, tap } from 'rxjs';
 import type { NodeView } from '../../replica/index.js';
 import { onEach } from '../../replica/index.js';
-import { atDeadlines } from '../../store/index.js';
+import { atDeadlines, revisionOf } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
+import { ownKeys } from '../data/layout.js';
 import { Reader } from '../data/reader.js';
 import { AppError, codes, isUnavailable, Refused, WriteRefused } from '../wire/errors.js';
 import type { Failure } from '../run/error-context.js';
@@ -50,10 +51,11 @@ interface Batch {
 
 /**
  * For one term of a leader. One batch is under way, so none overtakes another. The timers that a
- * migration holds up stay unchanged at the start of the queue, and batches continue after them.
+ * migration or a trigger holds up stay unchanged at the start of the queue, and batches continue
+ * after them.
  */
 export class Timers {
-  /** The last held timer, while the tables and indexes `blocked` are unusable. */
+  /** The last held timer, while `blockedTables` returns `blocked`. */
   private held: Cursor = null;
   private blocked = '';
   /** Just before the earliest timer that was set since the last batch began. */
@@ -179,9 +181,9 @@ function workOf(entry: Entry, began: number): TimerWork {
   return { id: `${id} ${attempts}`, name: `command ${name}`, procedure: name, isRepeated, entry };
 }
 
-/** `blocked`: the timer stays unchanged, because it needs a table or index that is not ready. */
+/** `blocked`: the timer stays unchanged, because a table, an index or a trigger is not ready. */
 function runTimer(
-  { app, limits, state }: Runtime,
+  { app, limits, state, warnOnce }: Runtime,
   pipeline: TransactionPipeline,
   draft: Draft,
   work: TimerWork,
@@ -199,7 +201,14 @@ function runTimer(
   } catch (error) {
     if (isOwnRefusal(error)) return 'done';
     draft.undo(length);
-    if (isUnavailable(error) && blockedTables(state) !== '') return 'blocked';
+    if (isUnavailable(error) && state.obstacles().length > 0) return 'blocked';
+    if (error instanceof AppError && error.code === codes.trigger) {
+      warnOnce(
+        `a trigger holds up ${work.name}`,
+        `a timer of ${work.name} waits: ${error.message}`,
+      );
+      return 'blocked';
+    }
     return recordFailure(app, draft, [key, { ...timer, attempts: timer.attempts + 1 }], error);
   }
   return 'done';
@@ -212,8 +221,10 @@ function isOwnRefusal(error: unknown): boolean {
   );
 }
 
+/** It changes whenever a held timer may be able to run. */
 function blockedTables(state: AppState): string {
-  return state.obstacles().join();
+  const triggers = state.tryRead((keys) => keys.get(ownKeys.triggers));
+  return [...state.obstacles(), triggers ? revisionOf(triggers) : 0].join();
 }
 
 function removeFailed(draft: Draft): void {

@@ -22,6 +22,7 @@ import { plainValues } from '../model/users.js';
 import { blame, triggerOf } from '../run/blame.js';
 import type { DeclaredTrigger } from '../model/trigger.js';
 import { changeTrigger, triggersIn } from './trigger-entries.js';
+import { guardDefaults } from './trigger-refusals.js';
 import type { Cursor } from '../data/triggers.js';
 import { cursorKey, decodeCursor, findTrigger } from '../data/triggers.js';
 
@@ -73,8 +74,8 @@ export class Pass {
 
   private runBatch(draft: Draft): Batch {
     const { trigger, table } = this;
-    const isOpen = findTrigger(triggersIn(draft), trigger)?.pass === 'open';
-    if (!isOpen || !this.hasWork()) return { spentMs: 0 };
+    const entry = findTrigger(triggersIn(draft), trigger);
+    if (entry?.pass !== 'open' || !this.hasWork()) return { spentMs: 0 };
     const slice = new TimeSlice(this.node.scheduler);
     let cursor = decodeCursor(draft.current(cursorKey(trigger)));
     let end: Omit<Batch, 'spentMs'> = {};
@@ -91,7 +92,8 @@ export class Pass {
       }
       const key = keyOf(record).slice(table.prefix.length);
       try {
-        this.show(draft, cursor, key, decodeRow(table, valueOf(record)));
+        const value = valueOf(record);
+        this.show(draft, cursor, key, guardDefaults(draft, entry, decodeRow(table, value), value));
       } catch (cause) {
         const { awaited } = draft;
         const isHeld = isUnavailable(cause) && awaited !== null;

@@ -10,7 +10,7 @@
  * reads include those of its triggers, also in the statistics.
  *
  * data/triggers.ts says which triggers have begun, and trigger-pass.ts shows them the stored
- * records.
+ * records. trigger-refusals.ts refuses the writes that would make their results wrong.
  */
 import type { TimestampProvider } from 'rxjs';
 import type { Key } from '../../store/index.js';
@@ -30,8 +30,9 @@ import { rulesOf } from '../model/migration.js';
 import { synchronous } from '../model/schema.js';
 import { blame } from '../run/blame.js';
 import type { DeclaredTrigger, TriggerChange } from '../model/trigger.js';
-import { changeTrigger, isLeftToPass, triggersIn } from './trigger-entries.js';
+import { isLeftToPass, triggersIn } from './trigger-entries.js';
 import { notedScheduling, noteWrites } from './trigger-modes.js';
+import { guardDefaults, missInAbsence, missInMigration, requireBegun } from './trigger-refusals.js';
 import type { StoredTrigger } from '../data/triggers.js';
 import { cursorKey, findTrigger } from '../data/triggers.js';
 
@@ -74,17 +75,21 @@ export class TriggerQueue {
   write(table: TableLayout, id: Key, value: Uint8Array | null, store: () => void): void {
     const { draft } = this;
     if (this.shown?.has(table.prefix + id)) return store();
-    const change = this.changeOf(table, id, value);
+    const record = draft.current(table.prefix + id);
+    const old = record && valueOf(record);
+    const change = this.changeOf(table, id, old, value);
     if (change === null) return store();
     if (this.depth === 0 && this.skipsTriggers(table)) {
-      store();
       // The caller vouches only for the records that it stores.
       const isVouched = draft.triggerScope !== null && value !== null;
-      return isVouched ? undefined : noteMissed(draft, this.dueFor(table.name, id));
+      store();
+      for (const each of isVouched ? [] : this.dueFor(table.name, id)) missInMigration(draft, each);
+      return;
     }
+    requireBegun(draft, table.name);
     draft.atomically(() => {
       store();
-      this.add(table.name, id, change);
+      this.add(table.name, id, change, old, value);
       if (this.depth > 0 || this.queue.length === 0) return;
       const { length } = draft.writes;
       this.drain(table.isMigrating ? table.prefix + id : null);
@@ -101,10 +106,14 @@ export class TriggerQueue {
   }
 
   /** Null: the write changes nothing. */
-  private changeOf(table: TableLayout, id: Key, value: Uint8Array | null): Firing['change'] | null {
+  private changeOf(
+    table: TableLayout,
+    id: Key,
+    old: Uint8Array | null,
+    value: Uint8Array | null,
+  ): Firing['change'] | null {
     const { state } = this.draft;
-    const old = this.draft.current(table.prefix + id);
-    const before = decodeRow(table, old && valueOf(old));
+    const before = decodeRow(table, old);
     const after = decodeRow(table, value);
     if (isSameRow(before, after)) return null;
     const change = { key: textOfKey(id), before, after };
@@ -130,23 +139,29 @@ export class TriggerQueue {
     });
   }
 
-  private add(table: string, id: Key, change: Firing['change']): void {
+  private add(
+    table: string,
+    id: Key,
+    change: Firing['change'],
+    old: Uint8Array | null,
+    value: Uint8Array | null,
+  ): void {
     const { draft, queue } = this;
     const { declared } = draft.state.triggers;
     const due = this.dueFor(table, id);
     const { length } = queue;
     const isAnnounced = change.after === undefined && draft.deletion?.key === `${table}/${id}`;
     const deletion = isAnnounced ? draft.deletion : null;
+    for (const each of due) if (!findTrigger(declared, each)) missInAbsence(draft, each);
     for (const trigger of declared) {
-      if (!findTrigger(due, trigger)) continue;
+      const entry = findTrigger(due, trigger);
+      if (entry === undefined) continue;
       // A trigger may change its records in place.
       const own = queue.length === length ? change : (copyOf(change) as Firing['change']);
-      queue.push({ trigger, change: own, depth: this.depth + 1, deletion });
+      const before = guardDefaults(draft, entry, own.before, old);
+      const after = guardDefaults(draft, entry, own.after, value);
+      queue.push({ trigger, change: { ...own, before, after }, depth: this.depth + 1, deletion });
     }
-    noteMissed(
-      draft,
-      due.filter((each) => !findTrigger(declared, each)),
-    );
   }
 
   private drain(migratedKey: Key | null): void {
@@ -198,10 +213,6 @@ export class TriggerQueue {
       throw blame(name, error);
     }
   }
-}
-
-function noteMissed(draft: Draft, triggers: readonly StoredTrigger[]): void {
-  for (const each of triggers) if (!each.hasMissed) changeTrigger(draft, each, { hasMissed: true });
 }
 
 function contextOf(draft: Draft): object {

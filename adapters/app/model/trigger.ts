@@ -32,9 +32,10 @@ export interface TriggerChange<Row> {
 
 export interface TriggerOptions {
   /**
-   * Also calls the trigger once for each stored record, as if it had just been inserted. This pass
-   * runs in the background, and `triggerState` tells when it is complete. Writes to records that
-   * the pass has not reached do not fire the trigger, so leave this off for a rule. Default false.
+   * Whether the trigger also gets each stored record once, as if it had just been inserted. A new
+   * trigger on a table with records needs this option: true for a total, and false for a rule.
+   * The pass runs in the background, and `triggerState` tells when it is complete. Writes to
+   * records that the pass has not reached do not fire the trigger.
    */
   readonly existing?: boolean;
 }
@@ -63,9 +64,10 @@ export function triggerFrom(table: unknown, run: unknown, options: unknown = {})
   if (typeof table !== 'string' || typeof run !== 'function') {
     throw new ConfigError('trigger', "give a table and a function: trigger('orders', function)");
   }
-  const { existing = false, ...rest } = Object(options) as TriggerOptions;
-  if (typeof options !== 'object' || typeof existing !== 'boolean' || Object.keys(rest).length) {
-    throw new ConfigError(`trigger(${table})`, 'its only option is { existing: true }');
+  const { existing, ...rest } = Object(options) as TriggerOptions;
+  const isValid = existing === undefined || typeof existing === 'boolean';
+  if (typeof options !== 'object' || !isValid || Object.keys(rest).length) {
+    throw new ConfigError(`trigger(${table})`, 'its only option is existing: true or false');
   }
   return {
     kind: 'trigger',
@@ -73,11 +75,11 @@ export function triggerFrom(table: unknown, run: unknown, options: unknown = {})
     input: null,
     run: run as Trigger['run'],
     options: {},
-    trigger: { table, existing },
+    trigger: { table, ...(existing !== undefined && { existing }) },
   };
 }
 
-export interface DeclaredTrigger extends Required<TriggerOptions> {
+export interface DeclaredTrigger extends TriggerOptions {
   readonly name: string;
   readonly table: string;
   readonly run: Trigger['run'];

@@ -10,8 +10,12 @@ import type { Reader } from '../data/reader.js';
 import { AppError, codes } from '../wire/errors.js';
 import { patienceTimes, runTimes } from '../wire/time-limits.js';
 
-/** Runs the work. False: it was stopped at the limit, and no `finally` in it has run. */
-export type Watchdog = (work: () => void, limitMs: number) => boolean;
+export interface Watchdog {
+  /** Runs the work. False: it was stopped at the limit, and no `finally` in it has run. */
+  (work: () => void, limitMs: number): boolean;
+  /** Runs code whose `enterWith` ends with it, in a way that this watchdog can stop. */
+  readonly isolate?: <T>(code: () => T) => T;
+}
 
 export class RanTooLong extends AppError {
   /** `name`: such as `command hold`. */
@@ -42,7 +46,10 @@ export class RunLimit {
     this.patienceMs = Math.min(maxRunMs, patienceTimes.longestMs) + patienceTimes.beyondLimitMs;
   }
 
-  /** Throws a RanTooLong past the limit, whatever the code has returned, thrown or caught. */
+  /**
+   * Throws a RanTooLong past the limit, whatever the code has returned, thrown or caught. The next
+   * run sees nothing that this one has put into an `AsyncLocalStorage`.
+   */
   run<T>(name: string, reader: Reader, clock: TimestampProvider, code: () => T): T {
     const deadline = clock.now() + this.maxRunMs;
     let late: RanTooLong | undefined;
@@ -53,7 +60,7 @@ export class RunLimit {
     reader.onAccess = requireTime;
     this.running = name;
     try {
-      return code();
+      return (this.watchdog?.isolate ?? captureContext())(code);
     } finally {
       reader.onAccess = undefined;
       this.running = undefined;

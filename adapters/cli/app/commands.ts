@@ -39,17 +39,19 @@ export function addAppCommands(program: Command): void {
   addWorkCommands(program);
   client(program, 'dismiss', 'Accept the missed changes or the removal of a trigger.')
     .argument('<trigger>', 'its name in the app: see rxraft status')
+    .option('--allow-missed', 'let writes pass it by: use this before a deploy without it')
     .action(dismiss);
 }
 
 const dismissals = {
   accepted: 'counts as exact again. This has repaired nothing that it has missed',
-  removed: 'is removed. If it returns under this name, it gets no new pass',
-  unchanged: 'has nothing to dismiss: the leader runs it, or it is removed already',
+  removed: 'may miss changes. If it returns under this name, it gets no new pass',
+  unchanged: 'has nothing to dismiss. Before a deploy that removes it, add --allow-missed',
 };
 
-async function dismiss(name: string, flags: ClientFlags): Promise<void> {
-  const result = await new AdminClient(flags).ask({ type: 'dismiss', name });
+async function dismiss(name: string, flags: ClientFlags & { allowMissed?: true }): Promise<void> {
+  const type = flags.allowMissed ? 'allowMissed' : 'dismiss';
+  const result = await new AdminClient(flags).ask({ type, name });
   await writeOutput(`The trigger ${name} ${dismissals[result]}.\n`);
 }
 

@@ -82,14 +82,25 @@ const cascade = 'Triggers wrote to totals 2 times. Triggers DELETED 2 records of
 it.each([
   ['all', 2, ['2 mail', '2 refund'], `${cascade} scheduled refund 2 times. Triggers cancelled`],
   ['writes', 2, ['4 mail'], `${cascade} tried to schedule refund 2 times, which was dropped`],
-  ['none', 6, ['4 mail'], 'Its first revision'],
 ] as const)('a migration that deletes, with the triggers %s', async (mode, total, work, text) => {
   const shop = await new Shop(version(procedures)).fill(4);
   await shop.complete(version(procedures, { orders: dropOdd({ mayDelete: 2, triggers: mode }) }));
   expect([await totalOf(shop), workOf(shop)]).toEqual([total, work]);
-  expect(shop.firstTrigger?.hasMissed).toBe(mode === 'none');
+  expect(shop.firstTrigger?.hasMissed).toBe(false);
   await shop.until(() => shop.logged.some((each) => each.includes('is complete')));
   expect(shop.logged.join()).toContain(`2 unchanged, 2 DELETED. ${text}`);
+});
+
+it('a migration without triggers deletes only after an operator has allowed that', async () => {
+  const shop = await new Shop(version({ revenue })).fill(4);
+  await shop.deploy(version({ revenue }, { orders: dropOdd({ mayDelete: 2, triggers: 'none' }) }));
+  await shop.until(() => shop.reported.length > 0);
+  expect(shop.reported[0]).toMatch(/"1001": the trigger revenue would miss .* --allow-missed/);
+  expect(shop.storeOfB?.store.keys.count({ start: 'orders/', end: 'orders0' })).toBe(4);
+  await shop.settle(shop.admin.allowMissed('revenue'));
+  await shop.complete();
+  expect(await shop.select((db) => db.orders.keys())).toEqual(['1000', '1002']);
+  expect([await totalOf(shop), shop.firstTrigger?.hasMissed]).toEqual([6, true]);
 });
 
 it('a change of shape without triggers leaves them exact', async () => {
@@ -106,14 +117,19 @@ it('a change of shape without triggers leaves them exact', async () => {
   expect(shop.firstTrigger?.hasMissed).toBe(false);
 });
 
-it('the triggers miss the correction of a record in such a migration, and say so', async () => {
+it('the correction of a record in such a migration needs that permission, too', async () => {
   const picky = ({ cents }: Order) => ({ cents: cents === 1 ? 'none' : cents });
   const changes = { orders: { picky: migration(picky, { triggers: 'none' }) } };
   const shop = await new Shop(version({ revenue })).fill(3);
   await shop.deploy(version({ revenue }, changes));
   await shop.until(() => shop.reported.length > 0);
   const row = await shop.settle(shop.admin.get('orders', '1001'));
-  await shop.settle(shop.admin.set('orders', '1001', '{"cents":5}', { ifRevision: row?.revision }));
+  const correct = () =>
+    shop.admin.set('orders', '1001', '{"cents":5}', { ifRevision: row?.revision });
+  expect(await shop.codeOf(correct())).toBe('rxraft/trigger');
+  expect(await shop.codeOf(shop.admin.delete('orders', '1001'))).toBe('rxraft/trigger');
+  await shop.settle(shop.admin.allowMissed('revenue'));
+  await shop.settle(correct());
   await shop.complete();
   expect([await totalOf(shop), shop.firstTrigger?.hasMissed]).toEqual([3, true]);
 });

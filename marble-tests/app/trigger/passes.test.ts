@@ -94,7 +94,7 @@ it('waits for the migrations of the tables that it uses', async () => {
 
 it('says that a trigger which gains "existing" later gets no pass', async () => {
   const shop = await new Shop().fill(10);
-  await shop.complete(version({ revenue: trigger('orders', revenue.run) }));
+  await shop.complete(version({ revenue: trigger('orders', revenue.run, { existing: false }) }));
   await shop.complete(version({ revenue }));
   expect(
     await shop.select((db) => [db.totals.count(), triggerState(db, revenue).isComplete]),
@@ -126,12 +126,12 @@ it('misses nothing while the only node that has it restarts', async () => {
 
 it('reports what it has missed in a rollback, until an operator dismisses that', async () => {
   const shop = await new Shop(version({ revenue })).fill(3);
+  await shop.settle(shop.admin.allowMissed('revenue'));
   await shop.deploy(version());
   await shop.run(({ db }) => db.loose.set('a', 1));
   await shop.fill(3);
-  expect(shop.firstTrigger?.hasMissed).toBe(false);
+  expect(shop.storeOfB?.triggers.stored[0]?.hasMissed).toBe(false);
   await shop.fill(1000);
-  expect(shop.statusOfB?.notice).toMatch(/^lacks the trigger revenue .* has missed changes/);
   await shop.complete(version({ revenue }));
   expect(await shop.select((db) => triggerState(db, revenue).hasMissed)).toBe(true);
   expect(shop.statusOfB?.notice).toMatch(/^has the trigger revenue .* has missed changes/);
@@ -152,9 +152,9 @@ it('gives a removed trigger no second pass when it returns', async () => {
 });
 
 it('has missed changes when a default gets another value, but not when one is added', async () => {
-  const shop = await new Shop(version({ revenue })).fill(3);
+  const shop = await new Shop(version({ revenue }, { defaults: { tag: 'a' } })).fill(3);
   const seen: unknown[] = [];
-  for (const defaults of [{ tag: 'a' }, {}, { tag: 'a' }, { tag: 'b' }]) {
+  for (const defaults of [{ tag: 'a', cents: 1 }, {}, { tag: 'a' }, { tag: 'b' }]) {
     await shop.deploy(version({ revenue }, { defaults }));
     seen.push(await shop.run(({ db }) => triggerState(db, revenue).hasMissed));
   }
@@ -192,7 +192,7 @@ it('sees the first command of its leader, also if that comes before the duties',
   const shop = await new Shop().fill(1);
   onTestFinished(() => void vi.restoreAllMocks());
   vi.spyOn(duties, 'runTriggers').mockReturnValue(NEVER);
-  await shop.deploy(version({ later: trigger('orders', revenue.run) }));
+  await shop.deploy(version({ later: trigger('orders', revenue.run, { existing: false }) }));
   const total = await shop.run(({ db }) => {
     db.orders.set('first', { cents: 5 });
     return db.totals.get('all');

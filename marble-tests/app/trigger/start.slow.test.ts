@@ -26,5 +26,6 @@ it('sees the first write of its leader, even while a member is down', async () =
     return total;
   };
   await orderOn(['a', 'b', 'c'], {}, 1);
-  expect(await orderOn(['a', 'b'], { later: trigger('orders', revenue.run) }, 2)).toBe(2);
+  const later = trigger('orders', revenue.run, { existing: false });
+  expect(await orderOn(['a', 'b'], { later }, 2)).toBe(2);
 });

@@ -74,6 +74,7 @@ function validRequests(random: Random): { [R in AdminRequest as R['type']]: Requ
     secretTables: { type: 'secretTables' },
     edit: { type: 'edit', edits: [set, other, set].slice(random.below(3)), lane },
     dismiss: { type: 'dismiss', name: 'revenue', lane },
+    allowMissed: { type: 'allowMissed', name: 'revenue', lane },
     import: {
       type: 'import',
       edits: [set, other, set].slice(random.below(3)),

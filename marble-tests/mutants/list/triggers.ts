@@ -27,7 +27,7 @@ export const triggers: readonly Mutant[] = [
     scenario: { shop: 'deploys to all nodes at once' },
   },
   {
-    name: 'a leader without triggers does not note that it has passed one by',
+    name: 'a leader without triggers lets a write pass one by',
     failure: 'E9',
     file: 'adapters/app/data/triggers.ts',
     before: 'for (const each of this.stored) if (each.table === table) return true;',

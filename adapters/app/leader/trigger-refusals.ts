@@ -1,0 +1,82 @@
+/** Refuses the writes that would make the results of a trigger wrong. */
+import { fieldOf, hasFields } from '../data/rows.js';
+import { absentAdvice } from '../data/trigger-status.js';
+import type { StoredTrigger } from '../data/triggers.js';
+import { findTrigger, undecidedText } from '../data/triggers.js';
+import { plainValues } from '../model/users.js';
+import { codes } from '../wire/errors.js';
+import type { Draft } from './draft.js';
+import { changeTrigger, triggersIn } from './trigger-entries.js';
+
+/** Throws an AppError if a new trigger of the table has not said whether it gets a pass. */
+export function requireBegun(draft: Draft, table: string): void {
+  for (const trigger of draft.state.triggers.declared) {
+    if (trigger.table !== table || trigger.existing !== undefined) continue;
+    if (findTrigger(triggersIn(draft), trigger)) continue;
+    draft.fail(codes.trigger, `the leader ${undecidedText(trigger)}`);
+  }
+}
+
+/** For a change of its table under a leader that lacks the trigger. Throws an AppError. */
+export function missInAbsence(draft: Draft, trigger: StoredTrigger): void {
+  const { name, table } = trigger;
+  miss(
+    draft,
+    trigger,
+    `the leader lacks the trigger ${name} of ${table}: ${absentAdvice(trigger)}`,
+  );
+}
+
+/** For a delete or a correction in a migration that runs no triggers. Throws an AppError. */
+export function missInMigration(draft: Draft, trigger: StoredTrigger): void {
+  const { name, table } = trigger;
+  miss(
+    draft,
+    trigger,
+    `the trigger ${name} would miss this change, because the migration of ${table} has ` +
+      `triggers: 'none'. Give it 'writes', or run rxraft dismiss ${name} --allow-missed`,
+  );
+}
+
+/**
+ * Returns the record for a trigger. If it is stored without a field whose default has changed, the
+ * trigger has seen or may later see another value there. Reading that field then fails the write.
+ */
+export function guardDefaults(
+  draft: Draft,
+  trigger: StoredTrigger,
+  row: unknown,
+  value: Uint8Array | null,
+): unknown {
+  const disputed = draft.state.triggers.disputedFields(trigger);
+  if (disputed.length === 0 || value === null || !hasFields(row)) return row;
+  const stored = plainValues.decode(value);
+  const { name, table } = trigger;
+  let guarded = row;
+  for (const field of disputed) {
+    if (fieldOf(stored, field) !== undefined) continue;
+    const text =
+      `the default of ${table}.${field} has changed, and the trigger ${name} reads it in a ` +
+      `record without that field: restore the default, or correct the results of the trigger ` +
+      `and run rxraft dismiss ${name}`;
+    let current = fieldOf(row, field);
+    if (guarded === row) guarded = { ...row };
+    Object.defineProperty(guarded, field, {
+      configurable: true,
+      enumerable: current !== undefined,
+      get: (): unknown => {
+        miss(draft, trigger, text);
+        return current;
+      },
+      set: (next: unknown): void => void (current = next),
+    });
+  }
+  return guarded;
+}
+
+/** A trigger that has missed changes before has no exact results to protect. */
+function miss(draft: Draft, trigger: StoredTrigger, refusal: string): void {
+  if (trigger.hasMissed) return;
+  if (!trigger.isRemoved) draft.fail(codes.trigger, refusal);
+  changeTrigger(draft, trigger, { hasMissed: true });
+}
