@@ -1,7 +1,7 @@
 /**
  * A feed of all changes to another system, in order, through an outbox. The receiver must store the
  * highest `number` with each event, and skip repeated events. It starts from an export, taken after
- * the deploy, and needs another after a rollback.
+ * the deploy, and needs another after `rxraft dismiss feed`.
  */
 import { cron, defineApp, table } from 'rxraft/app';
 import { z } from 'zod';
@@ -17,15 +17,20 @@ const Event = z.object({ number: z.int(), key: z.string(), order: Order.nullable
 const tables = { orders: table(Order), outbox: table(Event), counters: table(z.int()) };
 const { app, command, query, task, trigger } = defineApp({ user: z.string(), tables });
 
-const feed = trigger('orders', ({ db, schedule }, { key, after }) => {
-  const number = (db.counters.get('feed') ?? 0) + 1;
-  const backlog = number - (db.outbox.first()?.number ?? number);
-  // Otherwise an outage would fill the nodes.
-  if (backlog >= maxBacklog) throw new Error('the outbox is full: check the receiver of the feed');
-  db.counters.set('feed', number);
-  db.outbox.set(String(number).padStart(16, '0'), { number, key, order: after ?? null });
-  if (backlog === 0) schedule({ key: 'feed' }, send);
-});
+const feed = trigger(
+  'orders',
+  ({ db, schedule }, { key, after }) => {
+    const number = (db.counters.get('feed') ?? 0) + 1;
+    const backlog = number - (db.outbox.first()?.number ?? number);
+    // Otherwise an outage would fill the nodes.
+    if (backlog >= maxBacklog)
+      throw new Error('the outbox is full: check the receiver of the feed');
+    db.counters.set('feed', number);
+    db.outbox.set(String(number).padStart(16, '0'), { number, key, order: after ?? null });
+    if (backlog === 0) schedule({ key: 'feed' }, send);
+  },
+  { existing: false },
+);
 
 // Take fewer if events exceed 50 KiB, because this query blocks its node.
 const oldest = query.internal(({ db }) => db.outbox.take(100).entries());

@@ -16,7 +16,7 @@ const tables = {
 };
 const { app, query, trigger } = defineApp({ user: z.string(), tables });
 
-// To count again, rename this trigger and its two tables, and drop the old tables.
+// To count again, rename this trigger and its two tables, and dismiss the old name.
 const revenue = trigger(
   'orders',
   ({ db }, { before, after }) => {

@@ -16,11 +16,15 @@ const tables = { tenants: table(z.object({ name: z.string() })), orders, custome
 const { app, command, trigger } = defineApp({ user: z.string(), tables });
 const owned = ['orders', 'customers'] as const;
 
-const cascade = trigger('tenants', ({ db, schedule }, { key, before, after }) => {
-  if (!after) schedule({ key }, purge, key);
-  if (!before && owned.some((name) => db[name].byTenant(key).first()))
-    throw new Refused('deleting', `${key} is still being deleted`);
-});
+const cascade = trigger(
+  'tenants',
+  ({ db, schedule }, { key, before, after }) => {
+    if (!after) schedule({ key }, purge, key);
+    if (!before && owned.some((name) => db[name].byTenant(key).first()))
+      throw new Refused('deleting', `${key} is still being deleted`);
+  },
+  { existing: false },
+);
 
 const purge = command.internal(z.string(), ({ db, schedule }, tenant) => {
   const name = owned.find((name) => db[name].byTenant(tenant).first());
@@ -32,10 +36,14 @@ const purge = command.internal(z.string(), ({ db, schedule }, tenant) => {
 
 // This also checks imports, so import `tenants` first.
 const needsTenant = (name: (typeof owned)[number]) =>
-  trigger(name, ({ db }, { before, after }) => {
-    if (after && after.tenant !== before?.tenant && !db.tenants.get(after.tenant))
-      throw new Refused('no-tenant', `there is no tenant ${after.tenant}`);
-  });
+  trigger(
+    name,
+    ({ db }, { before, after }) => {
+      if (after && after.tenant !== before?.tenant && !db.tenants.get(after.tenant))
+        throw new Refused('no-tenant', `there is no tenant ${after.tenant}`);
+    },
+    { existing: false },
+  );
 
 export const shop = app({
   cascade,

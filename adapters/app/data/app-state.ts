@@ -52,8 +52,8 @@ export class AppState {
     this.secrets = new Secrets(app.tables, this.store, () =>
       this.tryRead((keys) => keys.get(ownKeys.secrets)),
     );
-    this.now = now;
     this.triggers = new TriggerRegistry(app, this);
+    this.now = now;
   }
 
   /** The map that has this key. */
