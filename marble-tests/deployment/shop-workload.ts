@@ -182,7 +182,8 @@ export class ShopWorkload implements Workload {
         set('forbidden if the leader has triggers'),
       ],
     );
-    return this.ask({ type: 'edit', edits });
+    this.ask({ type: 'edit', edits });
+    return EMPTY;
   }
 
   private dismiss(): Observable<never> {
@@ -193,7 +194,7 @@ export class ShopWorkload implements Workload {
     return EMPTY;
   }
 
-  private ask(body: AdminRequest): Observable<never> {
+  private ask(body: AdminRequest): void {
     const { address, host } = this.cluster.any();
     const createConnection = () => net.connect({ host, port: Number(address.split(':')[1]) });
     const headers = { 'content-type': 'application/json' };
@@ -201,7 +202,6 @@ export class ShopWorkload implements Workload {
       .on('response', (response) => response.resume())
       .on('error', () => undefined)
       .end(JSON.stringify(body));
-    return EMPTY;
   }
 
   private async send(job: Job, signal: AbortSignal): Promise<void> {

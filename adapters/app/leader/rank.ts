@@ -2,7 +2,7 @@
  * Lets a node lead whose program fits the data. Only a leader migrates, and a node is not ready
  * before that. Under an old leader, a rolling deploy would never get past its first node.
  * A node that fills an index leads only if no other can. It needs no leader to complete that.
- * The same holds for a node that would refuse writes, because it lacks a trigger or can't begin one.
+ * The same holds for a node that lacks a trigger or can't begin one, because it refuses writes.
  */
 import type { Observable } from 'rxjs';
 import { distinctUntilChanged, map, merge, startWith, switchMap, timer } from 'rxjs';

@@ -4,7 +4,7 @@ import type { Trigger } from './trigger.js';
 export interface TriggerState {
   /** The trigger has begun. With `existing`, its pass has also ended. */
   readonly isComplete: boolean;
-  /** Its table has changed without it, or a default has another value. `rxraft dismiss` resets it. */
+  /** Its table has changed without it, or a default has another value. See `rxraft dismiss`. */
   readonly hasMissed: boolean;
 }
 

@@ -55,7 +55,7 @@ it('each record of a migration and of a pass', async () => {
 });
 
 it('a run within another one returns its result or throws its error, once', () => {
-  const isolate = watchdogOf().isolate ?? expect.unreachable;
+  const isolate = watchdogOf().isolate ?? expect.unreachable();
   let runs = 0;
   expect(isolate(() => isolate(() => (runs += 1)))).toBe(1);
   expect(() => isolate(() => isolate(() => JSON.parse('{') as unknown))).toThrow(SyntaxError);

@@ -248,8 +248,9 @@ export const doors: readonly Row[] = [
   ['app run, index', 'sees', unlessSecret(readersOfAll), run('search')],
   ['app run, refusal', 'sees', unlessSecret(readersOfAll), run('fail')],
   ['app run, command', 'changes', administers, run('change')],
-  ['app allowMissed', 'accepted', administers, app('allowMissed', { name: 'watch' })],
-  ['app dismiss', 'accepted', administers, app('dismiss', { name: 'watch' })],
+  ['app allowMissed', 'changes', administers, app('allowMissed', { name: 'watch' })],
+  // It withdraws that permission.
+  ['app dismiss', 'changes', administers, app('dismiss', { name: 'watch' })],
   ['app cancelAll', 'accepted', administers, app('cancelAll', { name: 'reset' })],
   ['app hold', 'accepted', administers, app('hold')],
   ['app resume', 'accepted', administers, app('resume')],
