@@ -95,9 +95,14 @@ async function rollOut(cluster: ShopCluster): Promise<void> {
   }
 }
 
-/** The older program may have a migration that the others lack. */
+/** The first rollback has no dismissal. The older program may have a new migration. */
 async function rollBack(cluster: ShopCluster): Promise<void> {
   const { random, workload } = cluster;
+  const wasRefused = (): boolean => workload.run.counts.has('a write that a trigger would miss');
+  if (!wasRefused()) {
+    await restart(cluster, 1, ...cluster.members);
+    await cluster.until('a write is refused', wasRefused);
+  }
   const version = random.oneOf(1, workload.run.version - 1, workload.run.version - 1);
   const migrates = random.chance(0.3);
   if (migrates) workload.run.migrations += 1;
