@@ -12,10 +12,14 @@ const customers = table(Customer, { migrations: { addDomain } });
 const { app, task, trigger } = defineApp({ user: z.string(), tables: { customers } });
 
 export const shop = app({
-  follow: trigger('customers', ({ schedule }, { key, before, after }) => {
-    if (!before) schedule({ key }, 'greet', key);
-    if (!after) schedule({ key, afterMs: 3_600_000 }, 'refund', key);
-  }),
+  follow: trigger(
+    'customers',
+    ({ schedule }, { key, before, after }) => {
+      if (!before) schedule({ key }, 'greet', key);
+      if (!after) schedule({ key, afterMs: 3_600_000 }, 'refund', key);
+    },
+    { existing: false },
+  ),
   greet: task(z.string(), async (_, key) => console.log(`Welcome, ${key}`)),
   refund: task(z.string(), async (_, key) => console.log(`Paying ${key} out`)),
 });
