@@ -49,9 +49,13 @@ it('runs triggers, after the migrations of the tables that they use', async () =
     user: z.string(),
     tables: { rows: migrated, limits: migrated },
   });
-  const check = trigger('rows', ({ db }, { after }) => {
-    if (after?.n !== db.limits.get('only')?.n) throw new Error('no');
-  });
+  const check = trigger(
+    'rows',
+    ({ db }, { after }) => {
+      if (after?.n !== db.limits.get('only')?.n) throw new Error('no');
+    },
+    { existing: false },
+  );
   const { text } = await rehearseApp({ ...rows(3), 'limits/only': { n: 1 } }, app({ check }));
   expect(text.match(/^\w.*/gm)).toEqual([
     'plusOne of limits: 1 changed, 0 unchanged, 0 deleted, 0 failed',
@@ -76,10 +80,14 @@ it.each([
     user: z.string(),
     tables: { rows: table(Row, { migrations: { drop } }), notes: table(Row) },
   });
-  const cascade = trigger('rows', ({ db, schedule }, { key }) => {
-    db.notes.delete(key);
-    schedule({}, 'refund');
-  });
+  const cascade = trigger(
+    'rows',
+    ({ db, schedule }, { key }) => {
+      db.notes.delete(key);
+      schedule({}, 'refund');
+    },
+    { existing: false },
+  );
   const data = { ...rows(300), 'notes/1000': { n: 1 }, 'notes/1299': { n: 1 } };
   const { reports, text } = await rehearseApp(data, app({ cascade, refund: task(() => EMPTY) }));
   expect(text).toContain(`  Triggers DELETED 2 records of notes\n  Triggers ${scheduled}\n`);

@@ -74,6 +74,7 @@ export const requestSchema = v.variant('type', [
   v.strictObject({ type: v.literal('resume'), lane }),
   v.strictObject({ type: v.literal('cancelAll'), name, after: text, lane }),
   v.strictObject({ type: v.literal('dismiss'), name, lane }),
+  v.strictObject({ type: v.literal('allowMissed'), name, lane }),
 ]);
 
 export type AdminRequest = v.InferOutput<typeof requestSchema>;
@@ -94,6 +95,7 @@ export interface AdminResults {
   readonly resume: boolean;
   readonly cancelAll: Cancelled;
   readonly dismiss: Dismissal;
+  readonly allowMissed: Dismissal;
 }
 
 const statuses = new Map<string, number>([
@@ -149,6 +151,8 @@ async function replyTo(admin: Admin, request: AdminRequest): Promise<Reply> {
       return changed(await admin.run(request, request.lane));
     case 'dismiss':
       return changed(await admin.dismiss(request.name, request.lane));
+    case 'allowMissed':
+      return changed(await admin.allowMissed(request.name, request.lane));
     case 'hold':
     case 'resume':
       return changed(await admin[request.type](request.lane));

@@ -18,6 +18,7 @@ import { stackSafe } from '../../clock/stack-safe.js';
 import { errorMessage } from '../../errors.js';
 import { revisionAt, valueOf } from '../../store/index.js';
 import { textOfKey } from '../data/layout.js';
+import { guardMissingFields } from '../data/missing-fields.js';
 import { decodeRow } from '../data/rows.js';
 import { AppError, codes } from '../wire/errors.js';
 import type { Sessions } from './sessions.js';
@@ -42,6 +43,8 @@ export function changesOf(sessions: Sessions, name: string): Observable<Change<u
     const table = state.tables.get(name);
     if (table === undefined) throw new AppError(codes.notFound, `there is no table ${name}`);
     const { prefix } = table;
+    const rowOf = (key: string, value: Uint8Array | null): unknown =>
+      guardMissingFields(table, textOfKey(key.slice(prefix.length)), decodeRow(table, value));
     const changes$ = state.store.commit$.pipe(
       filter(({ revision }) => revision > revisionAt(node.replayedIndex)),
       mergeMap(({ revision, changes }) =>
@@ -49,8 +52,8 @@ export function changesOf(sessions: Sessions, name: string): Observable<Change<u
           .filter(({ key }) => key.startsWith(prefix))
           .map(({ key, old, value }) => ({
             key: textOfKey(key.slice(prefix.length)),
-            before: decodeRow(table, old && valueOf(old)),
-            after: decodeRow(table, value),
+            before: rowOf(key, old && valueOf(old)),
+            after: rowOf(key, value),
             revision,
           })),
       ),

@@ -172,7 +172,7 @@ export interface Procedure<
   /** Set by `cron`. */
   readonly cron?: { readonly expression: string; readonly timeZone: string };
   /** Set by `trigger`. */
-  readonly trigger?: { readonly table: string; readonly existing: boolean };
+  readonly trigger?: { readonly table: string; readonly existing?: boolean };
   /** Its timers are work of rxraft itself, such as expiry, and run during a hold. */
   readonly ignoresHold?: boolean;
   /** Only a type. */
@@ -443,8 +443,8 @@ export interface AppBuilder<U extends Schema, Tables extends TableDefinitions> {
    * Defines a function that runs in the transaction of each write to the table. If it throws, that
    * write fails. Like a command, it is synchronous, and may run more than once.
    *
-   * Its name in `app({ … })` and its table identify it. A renamed trigger with `existing` gets all
-   * stored records again, so give it a new place for its total.
+   * Its name in `app({ … })` and its table identify it. A program that lacks a trigger of the
+   * data can't write that table until `rxraft dismiss`.
    *
    * @example
    * ```ts

@@ -11,7 +11,7 @@ export const triggerModes = ['all', 'writes', 'none'] as const;
  * - `writes`: they run and write records, but what they schedule or cancel is dropped, and counted.
  *   So totals stay right, and no mail or payment is repeated.
  * - `none`: they do not run, and you vouch for their results. This is for a change of shape. A
- *   migration that deletes a record sets `hasMissed` of `triggerState`, and so does an operator
+ *   migration that deletes a record needs `rxraft dismiss --allow-missed`, and so does an operator
  *   who corrects or deletes a record during that migration.
  */
 export type TriggerMode = (typeof triggerModes)[number];

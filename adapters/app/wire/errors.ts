@@ -39,6 +39,8 @@ export const codes = {
   /** There is no leader or no connection, or a table is being migrated. Try again. */
   unavailable: 'rxraft/unavailable',
   unauthenticated: 'rxraft/unauthenticated',
+  /** The write would make the results of a trigger wrong. The message says what settles that. */
+  trigger: 'rxraft/trigger',
 } as const;
 
 /** A command or query has no result. Only with the outcome `unknown` may it have had an effect. */

@@ -1,11 +1,13 @@
 /** Triggers in the writes of operators, migrations and presence. */
 import { expect, it } from 'vitest';
 import { z } from 'zod';
+import { migration } from '../../../adapters/app/index.js';
 import { upTo } from '../stepped-cluster.js';
 import type { Order } from './shop.js';
 import { app, presence, revenue, Shop, trigger, version } from './shop.js';
 
-const orders = { double: (order: Order) => (order.cents ? { cents: 2 * order.cents } : null) };
+const double = (order: Order) => (order.cents ? { cents: 2 * order.cents } : null);
+const orders = { double: migration(double, { mayDelete: 1, triggers: 'all' }) };
 
 const wide = trigger('orders', ({ db }, { key, after }) => {
   for (const n of upTo(400)) db.loose.set(`${key}/${n}`, after?.cents ?? 0);

@@ -7,7 +7,7 @@ import type { ErrorsDialog } from './errors-dialog.js';
 import { countText } from './parts.js';
 
 const phases: Record<TriggerStatus['phase'], string> = {
-  waiting: 'Waiting: it begins when the leader has it.',
+  waiting: 'Waiting: rxraft status says what it needs to begin.',
   passing: 'Passing over the stored records.',
   active: 'Active.',
   absent: 'Absent: deploy it again, or confirm its removal with rxraft dismiss.',
