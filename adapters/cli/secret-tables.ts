@@ -21,7 +21,7 @@ export class SecretFilter {
 
   private constructor(private readonly secretTables: readonly string[]) {}
 
-  /** `prefixes`: those that the command reads. If each begins with `TABLE/`, it names its tables. */
+  /** `prefixes`: those that the command reads. One with `TABLE/` names that table. */
   static async of(
     prefixes: readonly string[],
     { secrets }: SecretFlags,

@@ -89,7 +89,8 @@ it('exports one revision while transfers go on, also into a slow pipe', async ()
   }
   const env = { ...process.env, RXRAFT_NODES: nodes.join() };
   const rxraft = `"${process.execPath}" "${program}" export --prefix t/`;
-  const script = `${rxraft} | { head -c 1 >/dev/null; sleep 3; cat; } > t.txt; ${rxraft} --sqlite t.db`;
+  const slowly = '{ head -c 1 >/dev/null; sleep 3; cat; }';
+  const script = `${rxraft} | ${slowly} > t.txt; ${rxraft} --sqlite t.db`;
   const exported = promisify(execFile)('bash', ['-eo', 'pipefail', '-c', script], {
     cwd: folder,
     env,

@@ -1,4 +1,4 @@
-/** Applies the schema to the result of a table's migrations, and keeps it from losing new fields. */
+/** Applies the schema to the result of a table's migrations, without losing new fields. */
 import type { TableLayout } from '../data/layout.js';
 import { copyOf, countPaths, withDefaults } from '../data/rows.js';
 import { requireStableOutput } from '../data/second-parse.js';
