@@ -185,7 +185,7 @@ export class TypedTransactions<Key, Value> {
     requireFields(given, 'a range', bounds);
     const fields = Object.values(given);
     if (fields.length === 0 || fields.includes(undefined)) {
-      refuse('give the prefix, start or end of the keys to delete, or all: true');
+      refuse('give the prefix, start or end of the keys to delete, or all: true, and no undefined');
     }
     return this.range(given);
   }

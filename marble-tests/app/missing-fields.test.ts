@@ -115,7 +115,8 @@ describe('an old order', () => {
   function shop(schema: Schema, work: (db: Db) => unknown, summed?: 'cents' | 'tax') {
     const { app, command, trigger } = defineApp({ user: z.string(), tables: tablesOf(schema) });
     const sum = trigger('orders', ({ db }, { before, after }) => {
-      if (summed) db.totals.set('change', (after?.[summed] ?? 0) - (before?.[summed] ?? 0));
+      const old = summed === 'tax' ? { ...before } : before;
+      if (summed) db.totals.set('change', (after?.[summed] ?? 0) - (old?.[summed] ?? 0));
     });
     return app({ run: command.internal(({ db }) => work(db) ?? null), sum });
   }
@@ -154,7 +155,7 @@ describe('an old order', () => {
     expect(await (await deployed(Order, work, 'cents')).outcome()).toEqual(expected);
   });
 
-  it('fails a trigger that uses the missing field', async () => {
+  it('fails a trigger that uses the missing field, also in a copy', async () => {
     const { outcome } = await deployed(Order, (db) => db.orders.delete('k'), 'tax');
     expect(await outcome()).toContain(lacks);
   });

@@ -148,19 +148,20 @@ it('changes the shape of 100,000 records, and fails no request', async () => {
   const servers = ids.map((id, at) => new Server(id, nodes, ports[at] ?? 0));
   const stateOf = (name: string) =>
     (servers[0] as Server).call<{ isComplete: boolean }>('state', name);
+  const dismiss = async (...words: string[]) => {
+    const dismissal = new Run(['dismiss', ...words, '--nodes', Object.values(nodes).join()]);
+    expect((await dismissal.ended).code, dismissal.output).toBe(0);
+  };
   await Promise.all(servers.map((server) => server.deploy(first)));
   const load = new Load(servers);
   await load.fill();
 
   for (const [at, { adds, removes }] of steps.entries()) {
     const figures = await load.during(async () => {
-      if (adds === undefined) {
-        const addresses = Object.values(nodes).join();
-        const dismissal = new Run(['dismiss', removes, '--allow-missed', '--nodes', addresses]);
-        expect((await dismissal.ended).code, dismissal.output).toBe(0);
-      }
+      if (adds === undefined) await dismiss(removes, '--allow-missed');
       for (const server of servers) await server.deploy(modules[at] ?? '');
-      if (adds !== undefined) {
+      if (adds === undefined) await dismiss(removes);
+      else {
         await until(`${adds} is complete`, async () => (await stateOf(adds)).isComplete, 1_200_000);
         expect(await stateOf(adds)).toEqual({ isComplete: true, hasMissed: false });
       }

@@ -58,6 +58,7 @@ class ServingShop extends Shop {
   }
 
   async finish(): Promise<void> {
+    await this.confirm('fillPrice');
     await this.roll(step(3));
     await this.failOver();
     expect(await this.awaitPass('dropCents')).toMatchObject({ hasMissed: false });
@@ -71,6 +72,10 @@ class ServingShop extends Shop {
 
   async dismiss(name: string): Promise<void> {
     await this.settle(this.admin.allowMissed(name));
+  }
+
+  async confirm(name: string): Promise<void> {
+    await this.settle(this.admin.dismiss(name));
   }
 }
 
@@ -97,10 +102,11 @@ it('repairs what an old leader has written, by a pass under a new name', async (
   await shop.roll(step(1));
   expect(await shop.awaitPass('fillPrice')).toMatchObject({ hasMissed: true });
   await shop.roll((await load(shapePrograms()[1]?.replace('fillPrice', 'again') ?? '')).shop);
-  await shop.dismiss('fillPrice');
+  await shop.confirm('fillPrice');
   expect(await shop.awaitPass('again')).toMatchObject({ hasMissed: false });
   await shop.dismiss('again');
   await shop.roll(step(2));
+  await shop.confirm('again');
   await shop.finish();
 });
 
@@ -114,6 +120,7 @@ it('serves the right amounts when each later deploy is rolled back once', async 
     if (last === 1) await shop.dismiss('fillPrice');
     if (last === 3) await shop.dismiss('dropCents');
     await shop.roll(step(number));
+    if (number === 2 && last === 1) await shop.confirm('fillPrice');
     last = number;
   }
   expect(shop.reported).toEqual([]);

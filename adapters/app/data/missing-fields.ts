@@ -47,7 +47,8 @@ export function guardMissingFields(table: TableLayout, key: string, row: unknown
   for (const path of missingFields(table, row)) {
     Object.defineProperty(partAt(row, path.slice(0, -1)), String(path.at(-1)), {
       configurable: true,
-      enumerable: false,
+      // A copy of the row must fail, too.
+      enumerable: true,
       get: () => {
         throw missingFieldError(table, key, path);
       },

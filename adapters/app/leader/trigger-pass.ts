@@ -22,7 +22,7 @@ import { plainValues } from '../model/users.js';
 import { blame, triggerOf } from '../run/blame.js';
 import type { DeclaredTrigger } from '../model/trigger.js';
 import { changeTrigger, triggersIn } from './trigger-entries.js';
-import { guardDefaults } from './trigger-refusals.js';
+import { guardRow, unstoredFields } from './trigger-refusals.js';
 import type { Cursor } from '../data/triggers.js';
 import { cursorKey, decodeCursor, findTrigger } from '../data/triggers.js';
 
@@ -78,6 +78,8 @@ export class Pass {
     if (entry?.pass !== 'open' || !this.hasWork()) return { spentMs: 0 };
     const slice = new TimeSlice(this.node.scheduler);
     let cursor = decodeCursor(draft.current(cursorKey(trigger)));
+    const defaulted = table.defaults.map(([field]) => field);
+    let { hasSeenDefault } = entry;
     let end: Omit<Batch, 'spentMs'> = {};
     // The first record stands for the batch, which must stay in one transaction.
     this.pipeline.admit(draft, [this.workAt(cursor)]).next();
@@ -93,7 +95,13 @@ export class Pass {
       const key = keyOf(record).slice(table.prefix.length);
       try {
         const value = valueOf(record);
-        this.show(draft, cursor, key, guardDefaults(draft, entry, decodeRow(table, value), value));
+        const row = decodeRow(table, value);
+        if (!hasSeenDefault && unstoredFields(defaulted, value).length > 0) {
+          hasSeenDefault = true;
+          changeTrigger(draft, trigger, { hasSeenDefault });
+        }
+        guardRow(draft, entry, textOfKey(key), row, value);
+        this.show(draft, cursor, key, row);
       } catch (cause) {
         const { awaited } = draft;
         const isHeld = isUnavailable(cause) && awaited !== null;

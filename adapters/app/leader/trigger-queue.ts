@@ -18,7 +18,6 @@ import { keyAfter, valueOf } from '../../store/index.js';
 import { databaseOf } from '../data/database.js';
 import type { TableLayout } from '../data/layout.js';
 import { textOfKey } from '../data/layout.js';
-import { guardMissingFields } from '../data/missing-fields.js';
 import { copyOf, decodeRow, isSameRow } from '../data/rows.js';
 import { codes } from '../wire/errors.js';
 import { schedulingOf } from './context.js';
@@ -33,7 +32,13 @@ import { blame } from '../run/blame.js';
 import type { DeclaredTrigger, TriggerChange } from '../model/trigger.js';
 import { isLeftToPass, triggersIn } from './trigger-entries.js';
 import { notedScheduling, noteWrites } from './trigger-modes.js';
-import { guardDefaults, missInAbsence, missInMigration, requireBegun } from './trigger-refusals.js';
+import {
+  guardRow,
+  missInAbsence,
+  missInMigration,
+  requireBegun,
+  storesDisputedField,
+} from './trigger-refusals.js';
 import type { StoredTrigger } from '../data/triggers.js';
 import { cursorKey, findTrigger } from '../data/triggers.js';
 
@@ -79,18 +84,23 @@ export class TriggerQueue {
     const record = draft.current(table.prefix + id);
     const old = record && valueOf(record);
     const change = this.changeOf(table, id, old, value);
-    if (change === null) return store();
+    const isSame = isSameRow(change.before, change.after);
+    // For a trigger that has seen another default, an equal record has changed.
+    const due = this.dueFor(table.name, id).filter(
+      (each) => !isSame || storesDisputedField(draft, each, old, value),
+    );
+    if (isSame && due.length === 0) return store();
     if (this.depth === 0 && this.skipsTriggers(table)) {
       // The caller vouches only for the records that it stores.
-      const isVouched = draft.triggerScope !== null && value !== null;
+      const isVouched = isSame || (draft.triggerScope !== null && value !== null);
       store();
-      for (const each of isVouched ? [] : this.dueFor(table.name, id)) missInMigration(draft, each);
+      for (const each of isVouched ? [] : due) missInMigration(draft, each);
       return;
     }
     requireBegun(draft, table.name);
     draft.atomically(() => {
       store();
-      this.add(table.name, id, change, old, value);
+      this.add(table.prefix + id, due, change, old, value);
       if (this.depth > 0 || this.queue.length === 0) return;
       const { length } = draft.writes;
       this.drain(table.isMigrating ? table.prefix + id : null);
@@ -106,17 +116,15 @@ export class TriggerQueue {
     this.drain(null);
   }
 
-  /** Null: the write changes nothing. */
   private changeOf(
     table: TableLayout,
     id: Key,
     old: Uint8Array | null,
     value: Uint8Array | null,
-  ): Firing['change'] | null {
+  ): Firing['change'] {
     const { state } = this.draft;
     const before = decodeRow(table, old);
     const after = decodeRow(table, value);
-    if (isSameRow(before, after)) return null;
     const change = { key: textOfKey(id), before, after };
     const migration = this.depth === 0 ? state.openMigration(table) : undefined;
     return migration === undefined ? change : { ...change, migration };
@@ -141,27 +149,25 @@ export class TriggerQueue {
   }
 
   private add(
-    table: string,
-    id: Key,
+    key: Key,
+    due: readonly StoredTrigger[],
     change: Firing['change'],
     old: Uint8Array | null,
     value: Uint8Array | null,
   ): void {
     const { draft, queue } = this;
     const { declared } = draft.state.triggers;
-    const due = this.dueFor(table, id);
-    const { length } = queue;
-    const isAnnounced = change.after === undefined && draft.deletion?.key === `${table}/${id}`;
+    const isAnnounced = change.after === undefined && draft.deletion?.key === key;
     const deletion = isAnnounced ? draft.deletion : null;
     for (const each of due) if (!findTrigger(declared, each)) missInAbsence(draft, each);
-    for (const trigger of declared) {
-      const entry = findTrigger(due, trigger);
-      if (entry === undefined) continue;
-      // A trigger may change its records in place.
-      const own = queue.length === length ? change : (copyOf(change) as Firing['change']);
-      const before = guardDefaults(draft, entry, own.before, old);
-      const after = guardDefaults(draft, entry, own.after, value);
-      queue.push({ trigger, change: { ...own, before, after }, depth: this.depth + 1, deletion });
+    const firing = declared.filter((trigger) => findTrigger(due, trigger));
+    for (const trigger of firing) {
+      const entry = findTrigger(due, trigger) as StoredTrigger;
+      // The guards and the trigger change the records in place.
+      const own = trigger === firing.at(-1) ? change : (copyOf(change) as Firing['change']);
+      guardRow(draft, entry, own.key, own.before, old);
+      guardRow(draft, entry, own.key, own.after, value);
+      queue.push({ trigger, change: own, depth: this.depth + 1, deletion });
     }
   }
 
@@ -192,12 +198,8 @@ export class TriggerQueue {
     });
   }
 
-  private fire({ trigger: { name, table, run }, change, depth }: Firing): void {
+  private fire({ trigger: { name, run }, change, depth }: Firing): void {
     const { draft } = this;
-    const layout = draft.state.tables.get(table) as TableLayout;
-    if (draft.state.openMigration(layout) === undefined) {
-      for (const row of [change.before, change.after]) guardMissingFields(layout, change.key, row);
-    }
     const { statistics, clock, runLimit } = this.reporting;
     const { cost } = draft;
     const begin = clock.now();

@@ -3,8 +3,7 @@ import { noop } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { migration, triggerState } from '../../../adapters/app/index.js';
-import type { Order } from './shop.js';
-import { app, command, presence, revenue, Shop, trigger, version } from './shop.js';
+import { app, command, Order, presence, revenue, Shop, trigger, version } from './shop.js';
 
 const refused = 'rxraft/trigger';
 const order = (shop: Shop, key = 'new') => shop.run(({ db }) => db.orders.set(key, { cents: 50 }));
@@ -65,6 +64,20 @@ describe('a renamed trigger', () => {
     await shop.settle(shop.admin.dismiss('revenue'));
     await shop.complete();
     await shop.expectTotal(3);
+  });
+
+  it('gets no pass if the old name may only miss changes', async () => {
+    const shop = await new Shop(version({ revenue })).fill(3);
+    await shop.settle(shop.admin.allowMissed('revenue'));
+    await shop.deploy(version({ income: revenue }));
+    await shop.pass(1000);
+    await shop.expectTotal(3);
+    expect(shop.statusOfB?.notice).toContain('whose pass waits for rxraft dismiss revenue');
+    await order(shop);
+    await shop.run(({ db }) => db.totals.delete('all'));
+    expect(await shop.settle(shop.admin.dismiss('revenue'))).toBe('removed');
+    await shop.complete();
+    await shop.expectTotal(53);
   });
 
   it('continues the total with existing: false', async () => {
@@ -214,6 +227,22 @@ describe.each([
     await shop.expectTotal(52);
   });
 
+  it('refuses a write that only stores the default', async () => {
+    const shop = await new Shop(version({ byTag }, { defaults: first })).fill(1);
+    await shop.deploy(version({ byTag }, { defaults: second }));
+    const { tag = 'c' } = second as Partial<Order>;
+    expect(await shop.codeOf(shop.run(({ db }) => db.orders.patch('1000', { tag })))).toBe(refused);
+  });
+
+  it('refuses a trigger that reads the field from a copy', async () => {
+    const copying = trigger('orders', (context, { key, before, after }) =>
+      byTag.run(context, { key, before: before && { ...before }, after }),
+    );
+    const shop = await new Shop(version({ copying }, { defaults: first })).fill(1);
+    await shop.deploy(version({ copying }, { defaults: second }));
+    expect(await shop.codeOf(cancel(shop, '1000'))).toBe(refused);
+  });
+
   it('stops an open pass', async () => {
     const counting = trigger('orders', byTag.run, { existing: true });
     const shop = await new Shop().fill(1000);
@@ -222,5 +251,29 @@ describe.each([
     await shop.deploy(version({ counting }, { defaults: second }));
     await shop.until(() => shop.reported.length > 0);
     expect(shop.reported[0]).toContain('the default of orders.tag has changed');
+  });
+});
+
+describe('the default of a schema', () => {
+  const tagged = (tag: string) => ({ schema: Order.extend({ tag: z.string().default(tag) }) });
+  const hasMissed = (shop: Shop) => shop.select((db) => triggerState(db, revenue).hasMissed);
+
+  it('leaves the writes to a trigger that does not read the field', async () => {
+    const shop = await new Shop(version({ revenue })).fill(3);
+    await shop.deploy(version({ revenue }, tagged('a')));
+    await cancel(shop);
+    await shop.run(({ db }) => db.orders.patch('1002', { cents: 7 }));
+    await shop.expectTotal(7);
+  });
+
+  it.each([
+    ['with the field', tagged('a'), false],
+    ['without the field', {}, true],
+  ])('is changed after a pass over records %s', async (_, first, expected) => {
+    const shop = await new Shop(version({}, first)).fill(3);
+    await shop.complete(version({ revenue }, tagged('a')));
+    expect(await hasMissed(shop)).toBe(false);
+    await shop.deploy(version({ revenue }, tagged('b')));
+    expect(await hasMissed(shop)).toBe(expected);
   });
 });

@@ -11,11 +11,11 @@ import { SteppedCluster, upTo } from '../stepped-cluster.js';
 export const Order = z.object({ cents: z.number(), tag: z.string().optional() });
 export type Order = z.infer<typeof Order>;
 
-const builderOf = ({ orders = {}, totals = {}, defaults = {} } = {}) =>
+const builderOf = ({ orders = {}, totals = {}, defaults = {}, schema = Order } = {}) =>
   defineApp({
     user: z.string(),
     tables: {
-      orders: table(Order, { indexes: { byTag: ['tag'] }, migrations: orders, defaults }),
+      orders: table(schema, { indexes: { byTag: ['tag'] }, migrations: orders, defaults }),
       totals: table(z.number(), { migrations: totals }),
       loose: table(z.unknown()),
     },
@@ -26,7 +26,7 @@ export const { app, command, presence, query, task, trigger } = builderOf();
 type Body = (context: ContextOf<typeof command.internal>) => unknown;
 let body: Body = noop;
 
-/** `changes`: the migrations of `orders` and `totals`, and the `defaults` of orders. */
+/** `changes`: the migrations of `orders` and `totals`, and the `defaults` and `schema` of orders. */
 export function version(more: Record<string, Procedure> = {}, changes = {}) {
   return builderOf(changes).app({ ...more, run: command.internal((context) => body(context)) });
 }
