@@ -32,7 +32,8 @@ is written, and the error names its line, its value and the remedy.
   boolean   true, t, yes, y, 1 and their opposites, in any case
   date      2030-01-31, 31.01.2030 or 31 Jan 2030, with or without a time, or
             milliseconds of 12 or 13 digits. It keeps whole milliseconds.
-            A day begins at midnight in UTC, or in --zone
+            A day begins at midnight in UTC, or in --zone. A time that
+            the clocks of --zone skip or repeat needs its own offset
   epoch-s, epoch-ms
             like date, but each number is Unix seconds, or milliseconds
   ms, iso   like date, but stored as milliseconds since 1970, or as ISO text

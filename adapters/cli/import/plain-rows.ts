@@ -39,7 +39,9 @@ interface DraftRow {
 const seenKeys = { maxBytes: 512 << 20, bytesEach: 64 };
 
 const textShape = new Shape({ type: 'string' });
-const noKey = 'each row needs a text or a number here, as its key';
+const noKey = 'each row needs a text or a number here, as its key. Delete a row of sums';
+/** Excel saves 123456789012 as it shows it, as 1.23457E+11. */
+const rounded = /^ *-?\d([.,]\d+)?E\+\d+ *$/;
 const quotesRemedy = `If ${emptyQuotes} means no value, give --null '${emptyQuotes}'`;
 
 export class PlainRows {
@@ -244,8 +246,11 @@ export class PlainRows {
           refuse(field, 'is taken as the name of a field: use --rename or --ignore');
         }
         const value = convert(cell, this.shapeOf(name));
-        if (value !== undefined) record[field] = value;
+        if (value === undefined) continue;
+        if (typeof cell === 'string' && rounded.test(cell)) this.checkRounded(name, cell);
+        record[field] = value;
       } catch (cause) {
+        if (name === this.flags.key && !this.flags.keepSums) this.sums.checkKeyless(row, cell);
         const path = quoted([name, ...this.values.path].join('.'));
         throw new InputError(`${path}: ${errorMessage(cause)}`, { cause });
       }
@@ -255,10 +260,20 @@ export class PlainRows {
     return refuse(this.flags.key, `is not among the fields [${names.join(', ')}]: correct --key`);
   }
 
+  /** A field with fractions may hold a measurement, which is written in the same way. */
+  private checkRounded(column: string, cell: string): void {
+    const { types, isInteger, allowsText } = this.shapeOf(column);
+    const type = allowsText ? 'text' : types.join();
+    const isDoubtful = isInteger || (this.isCsv && type !== 'number');
+    if (!isDoubtful || this.typed.has(column)) return;
+    const remedy = `save it with all its digits, or if it is exact, give --types ${column}=${type}`;
+    refuse(cell, `may be a number that a spreadsheet has rounded: ${remedy}`);
+  }
+
   private newKey<Value>(cell: Value, convert: Convert<Value>): string {
     const text = convert(cell, textShape);
     if (typeof text !== 'string' || text.trim() === '') throw new InputError(noKey);
-    if (/^ *\d[.,]\d+E\+\d+$/.test(text) && !this.typed.has(this.flags.key)) {
+    if (rounded.test(text) && !this.typed.has(this.flags.key)) {
       refuse(text, 'may be an id that a spreadsheet has rounded: if not, give --types COLUMN=text');
     }
     return this.keyOf(text, cell, convert);

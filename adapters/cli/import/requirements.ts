@@ -30,11 +30,14 @@ export function requireShape(
   if (passed === last) return;
   const at = deletedAt === undefined ? '' : ` --at ${deletedAt - 1}`;
   const rehearse = `rxraft rehearse --app FILE --from SOURCE${at} --export ${name}`;
-  const convert = `convert the records with ${rehearse}`;
+  const convert =
+    `convert the records with ${rehearse}. SOURCE is a backup or an archive, not an export. ` +
+    'If you have only the export, import it into a new cluster that runs the old program, ' +
+    'deploy the migration there, and export the table again';
   if (passed === undefined) {
     throw new InputError(
-      `it does not say that it has passed the migration ${last} of ${name}. If the file is older ` +
-        `than that migration, ${convert}. If it has the new shape, add --migrated ${name}=${last}`,
+      `it does not say that it has passed the migration ${last} of ${name}. If it has the new ` +
+        `shape, add --migrated ${name}=${last}. If the file is older than that migration, ${convert}`,
     );
   }
   if (earlierMigrations.includes(passed)) {

@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { InvalidArgumentError, Option } from 'commander';
 import { UsageError } from '../input.js';
 import { offsetMsOf } from './scalars.js';
+import { isNamedZone } from './zones.js';
 
 export const columnTypes =
   'text number bigint boolean date epoch-s epoch-ms ms iso bytes json'.split(' ');
@@ -37,13 +38,13 @@ export function addRowFlags(command: Command): Command {
     .option('--types <column=type,…>', columnTypes.join(', '), typesOf)
     .option('--rename <column=field,…>', 'store columns under other names', pairsOf)
     .option('--ignore <columns>', 'leave these columns out', namesOf)
-    .option('--zone <offset>', 'of times without a zone: UTC, or such as +01:00', zoneOf)
+    .option('--zone <zone>', 'of times without one: UTC, Europe/Berlin, +01:00', zoneOf)
     .addOption(new Option('--decimal <mark>', 'of numbers in CSV').choices(['.', ',']))
     .addOption(new Option('--dates <order>', 'of 04/03/2030').choices(['day-first', 'month-first']))
     .addOption(new Option('--spaces <action>', 'around CSV cells').choices(['trim', 'keep']))
     .option('--null <text>', `the text for no value; '""' if each text has quotes`)
     .option('--encoding <name>', 'if not Unicode, such as windows-1252', encodingOf)
-    .option('--keep-sums', 'store rows that look like totals')
+    .option('--keep-sums', 'store rows that look like totals or footers')
     .option('--allow-absent', 'let options name columns that the file lacks');
 }
 
@@ -79,8 +80,10 @@ function typesOf(text: string, earlier?: Pairs): Pairs {
 }
 
 function zoneOf(text: string): string {
-  if (!Number.isNaN(offsetMsOf(text))) return text;
-  throw new InvalidArgumentError('Give UTC, or an offset such as +01:00.');
+  if (isNamedZone(text) || !Number.isNaN(offsetMsOf(text))) return text;
+  throw new InvalidArgumentError(
+    'Give UTC, a zone such as Europe/Berlin, or a fixed offset such as +01:00.',
+  );
 }
 
 function encodingOf(text: string): string {

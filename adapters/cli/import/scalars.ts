@@ -1,6 +1,7 @@
 /** Reads numbers, times and the like from text. A refusal is an InputError with a remedy. */
 import { toJson } from '../../codec/text.js';
 import { InputError } from '../input.js';
+import { dateInZone, isNamedZone } from './zones.js';
 
 export type DecimalMark = '.' | ',';
 
@@ -149,12 +150,17 @@ export function dateOf(
     refuse(text, 'is not a date: write it as 2030-01-31 or 2030-01-31T08:00:00Z');
   }
   if (time !== undefined && zone === undefined) {
-    refuse(text, 'has no time zone: add one, or give it as in --zone UTC or --zone +01:00');
+    refuse(text, 'has no time zone: add one, or give it as in --zone UTC or --zone Europe/Berlin');
   }
   const ms = fraction.padEnd(3, '0').slice(0, 3);
   const local = new Date(`${day}T${time ?? '00:00'}:${seconds}.${ms}Z`);
-  const date = new Date(local.getTime() - offsetMsOf(zone ?? 'Z'));
-  if (Number.isNaN(date.getTime()) || local.getUTCDate() !== Number(dayOfMonth)) {
+  const isValid = local.getUTCDate() === Number(dayOfMonth);
+  const date =
+    isValid && zone !== undefined && isNamedZone(zone)
+      ? dateInZone(local, zone, time === undefined)
+      : new Date(local.getTime() - offsetMsOf(zone ?? 'Z'));
+  if (typeof date === 'string') refuse(text, date);
+  if (!isValid || Number.isNaN(date.getTime())) {
     refuse(text, 'is not a date that exists: correct it');
   }
   return date;

@@ -14,6 +14,8 @@ export class Shape {
   readonly types: readonly string[];
   readonly allowsNull: boolean;
   readonly allowsText: boolean;
+  /** It takes whole numbers, and no fractions. */
+  readonly isInteger: boolean;
   /** It takes only texts such as 2030-01-31. */
   readonly isIsoDay: boolean;
   /** The schema lists the fields beside this one, but not this one. */
@@ -43,6 +45,8 @@ export class Shape {
     this.allowsNull = types.size === 0 || types.delete('null');
     this.types = [...types];
     this.allowsText = types.size === 0 || types.has('text');
+    const declared = this.options.flatMap(({ type }) => type);
+    this.isInteger = declared.includes('integer') && !declared.includes('number');
     this.isIsoDay =
       types.size === 1 &&
       this.options.every((each) => each.type === 'null' || fieldOf(each, 'format') === 'date');

@@ -1,8 +1,10 @@
-/** Refuses the rows in which a spreadsheet sums up the rows above them. */
+/** Refuses the rows in which a spreadsheet sums up other rows, and the notes below its rows. */
 import { refuse } from './scalars.js';
+import { isCompoundLabel, isLabel, mayBeLabel } from './sum-labels.js';
+
+type Cells = readonly (readonly [name: string, cell: unknown])[];
 
 interface Column {
-  readonly name: string;
   sum: number;
   /** The number of its values that are not 0. */
   addends: number;
@@ -15,60 +17,122 @@ interface Amount {
   readonly amount: number;
 }
 
-const words =
-  '(sub-?)?tota(l[se]?|al)|sum(s|me|ma)?|somme|(ins)?gesamt(summe)?|average|итого|合計|合计';
-/** As in "Total", "Fruit total" or "Sum 2030:". */
-const label = new RegExp(`(^|\\s)(${words})\\P{L}*$`, 'iu');
-const maxLabelLength = 60;
+interface Row {
+  readonly key: string;
+  /** The numbers and the other cells, both without the key and the blank ones. */
+  readonly amounts: Amount[];
+  readonly texts: string[];
+  readonly filled: Column[];
+}
+
+const sumsUp = 'looks like a row that sums up others';
+const remedy = 'delete the row, or give --keep-sums if it is a record';
+/** As in "Source: ERP" or "* without tax". */
+const noteMarks = /:(\s|$)|^[*©]/;
 
 export class SumRows {
   /** Those of the first row. */
   private readonly columns = new Map<string, Column>();
   private rows = 0;
+  private keySum = 0;
   private hasDigitKeys = true;
+  private hasSpacedKey = false;
+  private hasMarkedKey = false;
+  /** Whether a row has had nothing but its key. */
+  private hasBareRow = false;
+  private hasRefusedSums = false;
 
-  /** Throws an InputError for a row of sums. `valueOf`: what the record has for a column. */
-  add(
-    cells: readonly (readonly [name: string, cell: unknown])[],
-    keyColumn: string,
-    key: string,
-    valueOf: (name: string) => unknown,
-  ): void {
-    const amounts: Amount[] = [];
-    const texts: string[] = [];
-    const filled: Column[] = [];
+  /** Throws an InputError for sums or a note. `valueOf`: what the record has for a column. */
+  add(cells: Cells, keyColumn: string, key: string, valueOf: (name: string) => unknown): void {
+    const row: Row = { key, amounts: [], texts: [], filled: [] };
+    const { amounts, texts, filled } = row;
+    let isBare = true;
     for (const [name, cell] of cells) {
-      if (this.rows === 0) this.columns.set(name, { name, sum: 0, addends: 0, filled: 0 });
+      if (name === keyColumn) continue;
+      if (this.rows === 0) this.columns.set(name, { sum: 0, addends: 0, filled: 0 });
       const column = this.columns.get(name);
-      if (cell === undefined || cell === null || cell === '') continue;
+      if (isBlank(cell)) continue;
+      isBare = false;
       if (column !== undefined) filled.push(column);
       const amount = amountOf(cell, valueOf(name));
       if (!Number.isFinite(amount)) texts.push(typeof cell === 'string' ? cell : '');
       else if (column !== undefined) amounts.push({ column, amount });
     }
 
-    if (texts.length <= 1 || amounts.some((each) => isSum(each, 1))) {
-      const name = [key, texts[0] ?? ''].find(isLabel);
-      // The less a row says, the more values its sums need: ids such as 1, 2, 3 add up by chance.
-      const sums = amounts.filter((each) => isSum(each, name ? 1 : texts.length > 0 ? 2 : 3));
-      const hasSum = sums.some(({ column }) => column.name !== keyColumn);
-      const standsOut = (): boolean =>
-        texts.length <= 1 && (this.isOddKey(key) || this.hasGap(filled));
-      // Without a known label, each number must be a sum, and the key must be no ordinary id.
-      const isAllSums = hasSum && sums.length === amounts.length && !/\d/.test(texts.join(''));
-      if (name ? hasSum || standsOut() : isAllSums && standsOut()) {
-        const remedy = 'delete the row, or give --keep-sums if it is a record';
-        refuse(name ?? key, `looks like a row that sums up those above it: ${remedy}`);
-      }
+    const label = this.findLabel(row);
+    if (label !== undefined) {
+      this.hasRefusedSums = true;
+      refuse(label, `${sumsUp}: ${remedy}`);
     }
+    if (isBare && this.isNote(key)) refuse(key, `looks like a note below the rows: ${remedy}`);
 
     this.rows += 1;
+    this.keySum += Number(key);
     this.hasDigitKeys &&= /\d/.test(key);
+    this.hasSpacedKey ||= key.includes(' ');
+    this.hasMarkedKey ||= noteMarks.test(key);
+    this.hasBareRow ||= isBare;
     for (const column of filled) column.filled += 1;
     for (const { column, amount } of amounts) {
       column.sum += amount;
       if (amount !== 0) column.addends += 1;
     }
+  }
+
+  /** For a row whose key is invalid. Throws if a label stands in for the key. */
+  checkKeyless(cells: Cells, keyCell: unknown): void {
+    for (const cell of isBlank(keyCell) ? cells.map(([, each]) => each) : [keyCell]) {
+      if (typeof cell !== 'string' || !isLabel(cell)) continue;
+      this.hasRefusedSums = true;
+      refuse(cell, `${sumsUp}: delete the row`);
+    }
+  }
+
+  /** The text that names a row of sums. Undefined: it is a record. */
+  private findLabel(row: Row): string | undefined {
+    if (mayBeLabel(row.key) && this.isLabelledByKey(row)) return row.key;
+    const isSuspect = row.texts.length <= 1 || hasSum(row, 1);
+    if (!isSuspect) return undefined;
+    const label = row.texts.find((text) => mayBeLabel(text) && this.isLabelledBy(text, row));
+    return label ?? (this.isUnlabelledSum(row) ? row.key : undefined);
+  }
+
+  /** The numbers of "Total" need not add up: they may be stale, an average, or in the first row. */
+  private isLabelledByKey(row: Row): boolean {
+    const { key, amounts, texts } = row;
+    const hasNoName = texts.every(isLabel);
+    if (hasNoName && this.standsOut(row)) return true;
+    if (!isLabel(key)) return hasSum(row, 2) || hasOnlySums(row, 1);
+    return hasSum(row, 1) || this.isOddKey(key) || (hasNoName && amounts.length > 0);
+  }
+
+  /** The row has a key of its own, so a number that only repeats the one above proves nothing. */
+  private isLabelledBy(text: string, row: Row): boolean {
+    if (!isLabel(text)) return hasOnlySums(row, 2);
+    if (hasSum(row, isCompoundLabel(text) ? 1 : 2)) return true;
+    return row.texts.length === 1 && (this.hasRefusedSums || this.standsOut(row));
+  }
+
+  /** The less a row says, the more values its sums need: 1, 2 and 3 add up by chance. */
+  private isUnlabelledSum(row: Row): boolean {
+    const { key, texts, filled } = row;
+    if (!hasSum(row, 2)) return false;
+    if (texts.length === 0 && this.isOddKey(key) && this.hasGap(filled)) return true;
+    if (!this.standsOut(row)) return false;
+    // The key must be no ordinary id: a word, or the sum of the keys above it.
+    if (!/\d/.test(key)) return texts.length === 0 && hasOnlySums(row, 2);
+    const isPlain = texts.length <= 1 && !/\d/.test(texts.join(''));
+    return isPlain && Number(key) === this.keySum && hasOnlySums(row, texts.length > 0 ? 2 : 3);
+  }
+
+  private isNote(key: string): boolean {
+    if (this.rows === 0 || this.hasBareRow) return false;
+    const isPhrase = this.hasDigitKeys && !this.hasSpacedKey && key.includes(' ');
+    return isPhrase || this.isOddKey(key) || (!this.hasMarkedKey && noteMarks.test(key));
+  }
+
+  private standsOut({ key, filled }: Row): boolean {
+    return this.isOddKey(key) || this.hasGap(filled);
   }
 
   /** Whether the row leaves a cell blank that each row above it fills. */
@@ -87,8 +151,16 @@ function isSum({ column: { sum, addends }, amount }: Amount, minAddends: number)
   return addends >= minAddends && Math.abs(sum - amount) < 0.01 + Math.abs(sum) * 1e-12;
 }
 
-function isLabel(text: string): boolean {
-  return text.length <= maxLabelLength && label.test(text);
+function hasSum({ amounts }: Row, minAddends: number): boolean {
+  return amounts.some((each) => isSum(each, minAddends));
+}
+
+function hasOnlySums({ amounts }: Row, minAddends: number): boolean {
+  return amounts.length > 0 && amounts.every((each) => isSum(each, minAddends));
+}
+
+function isBlank(cell: unknown): boolean {
+  return cell === undefined || cell === null || cell === '';
 }
 
 /** NaN: the cell is no number. */

@@ -1,5 +1,5 @@
 /** Rewrites the dates of spreadsheets, such as 25.11.2030 or Nov 25, 2030 8:30 PM, in ISO 8601. */
-import { DateTime } from 'luxon';
+import { DateTime, Info } from 'luxon';
 import { refuse } from './scalars.js';
 
 type Parse = (text: string) => DateTime;
@@ -13,9 +13,30 @@ const dayFirst = parserOf('d M yyyy');
 const monthFirst = parserOf('M d yyyy');
 const yearFirst = parserOf('yyyy M d');
 const namedMonths = ['', 'EEE ', 'EEEE '].flatMap((weekday) =>
-  ['d MMM', 'MMM d', 'd MMMM', 'MMMM d'].map((day) => parserOf(`${weekday}${day} yyyy`)),
+  ['d MMM', 'MMM d'].map((day) => parserOf(`${weekday}${day} yyyy`)),
 );
 const twelveHours = parserOf('h a');
+
+/** No name means two months in these. Slavic names do: listopad is October or November. */
+const locales = ['en', 'en-GB', 'de', 'de-AT', 'fr', 'es', 'it', 'pt', 'nl', 'sv', 'da', 'nb'];
+let englishMonths: ReadonlyMap<string, string | undefined> | undefined;
+
+/** Turns März into Mar. Any other word stays as it is. */
+function translateMonth(word: string): string {
+  englishMonths ??= new Map(
+    locales
+      .flatMap((locale) => [
+        Info.months('long', { locale }),
+        Info.monthsFormat('short', { locale }),
+      ])
+      .flatMap((names) => [...names.entries()])
+      .map(([at, name]) => [
+        name.toLowerCase().replace('.', ''),
+        Info.months('short', options)[at],
+      ]),
+  );
+  return englishMonths.get(word.toLowerCase()) ?? word;
+}
 
 function parserOf(format: string): Parse {
   const parser = DateTime.buildFormatParser(format, options);
@@ -26,7 +47,10 @@ function parserOf(format: string): Parse {
 export function readingsOf(text: string): [string | undefined, string | undefined] {
   const spaced = text.length > maxLength ? '' : text.replace(/\s+/g, ' ');
   const [, written = '', clock, fraction = '', half, zone] = parts.exec(spaced) ?? [];
-  const day = written.replace(/[ ,./-]+/g, ' ').trim();
+  const day = written
+    .replace(/[ ,./-]+(de )?/g, ' ')
+    .replace(/\p{L}+/gu, translateMonth)
+    .trim();
   if (/^\w{1,9} \w{1,9} \d\d$/.test(day) && !/\d{4}/.test(day)) {
     refuse(text, 'does not tell its century: write the year with four digits');
   }

@@ -10,6 +10,8 @@ const Row = z.object({
   at: z.date(),
   to: z.date(),
   day: z.iso.date(),
+  count: z.int().nullable(),
+  code: z.string(),
 });
 const schema = jsonSchemaOf(Row.partial());
 const [march, november] = [new Date('2026-03-04'), new Date('2026-11-25')];
@@ -59,6 +61,8 @@ it.each([
   ['2026/03/04', '2026.11.25'],
   ['4 Mar 2026', '25-NOV-2026'],
   ['March 4, 2026', 'Wednesday, November 25, 2026'],
+  ['4. März 2026', '25. Nov. 2026'],
+  ['4 mars 2026', '25 de noviembre de 2026'],
 ])('reads the days %s and %s', async (...cells) => {
   const json = JSON.stringify(cells.map((at, id) => ({ id, at })));
   expect(await valuesOf(csvOf('at', cells))).toEqual([march, november]);
@@ -77,8 +81,56 @@ it.each([
   expect(await valuesOf(csvOf('at', [cell]), '--zone +01')).toEqual([new Date(iso)]);
 });
 
+it.each(['4 Sept 2026', 'Sept. 4, 2026', 'Fri, 4 Sept 2026'])('reads the day %s', async (cell) => {
+  expect(await valuesOf(csvOf('day', [cell]))).toEqual(['2026-09-04']);
+});
+
 it.each([
-  ['25.11.2026 08:05', '--zone'],
+  ['31.01.2026 08:30', 'Europe/Berlin', '2026-01-31T07:30Z'],
+  ['2026-07-01 17:45:10.5', 'Europe/Berlin', '2026-07-01T15:45:10.500Z'],
+  ['2026-07-01', 'Europe/Berlin', '2026-06-30T22:00Z'],
+  ['2026-10-25 02:30+01:00', 'Europe/Berlin', '2026-10-25T01:30Z'],
+  ['1880-01-01 12:00', 'Europe/Berlin', '1880-01-01T11:06:32Z'],
+  // The first of these days has no midnight, and the second has two.
+  ['2018-11-04', 'America/Sao_Paulo', '2018-11-04T03:00Z'],
+  ['2025-11-02', 'America/Havana', '2025-11-02T04:00Z'],
+])('reads %s in %s', async (cell, zone, iso) => {
+  expect(await valuesOf(csvOf('at', [cell]), `--zone ${zone}`)).toEqual([new Date(iso)]);
+});
+
+it.each([
+  ['29.03.2026 02:30', 'does not exist in Europe/Berlin'],
+  ['25.10.2026 02:30', 'exists twice in Europe/Berlin: add its offset, +02:00 or +01:00'],
+  ['2026-02-30 02:30', 'is not a date that exists'],
+])('refuses the local time %s', async (cell, error) => {
+  expect(await valuesOf(csvOf('at', [cell]), '--zone Europe/Berlin')).toContain(error);
+});
+
+it.each(['Europe/Nowhere', 'IST'])('refuses the zone %s', (zone) =>
+  expect(read('', `--zone ${zone}`)).rejects.toThrow('Europe/Berlin'),
+);
+
+it.each([
+  ['count', '1.23457E+11', 'number', 123457000000],
+  ['count', '-1,23457E+11', 'number', -123457000000],
+  ['count', '1E+11', 'number', 1e11],
+  ['code', '4.00638E+12', 'text', '4.00638E+12'],
+  ['at', '1.89608E+12', 'date', new Date(1.89608e12)],
+])('refuses the rounded %s %s, unless its type is given', async (column, cell, type, value) => {
+  const flag = `--types ${column}=${type}`;
+  expect(await valuesOf(csvOf(column, [cell]))).toMatch(new RegExp(`has rounded: .*${flag}$`));
+  expect(await valuesOf(csvOf(column, [cell]), flag)).toEqual([value]);
+});
+
+it('takes an exponent in a field that allows fractions', async () => {
+  expect(await valuesOf(csvOf('n', ['6.02214E+23']))).toEqual([6.02214e23]);
+});
+
+it.each([
+  ['25.11.2026 08:05', '--zone Europe/Berlin'],
+  ['3. März 26', 'four digits'],
+  // It is October in Croatian, and November in Polish.
+  ['3 listopada 2026', 'is not a date'],
   ['25.11.26', 'four digits'],
   ['25-Nov-26', 'four digits'],
   ['31.11.2026', 'is not a date'],
