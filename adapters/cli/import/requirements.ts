@@ -37,7 +37,7 @@ export function requireShape(
   if (passed === undefined) {
     throw new InputError(
       `it does not say that it has passed the migration ${last} of ${name}. If it has the new ` +
-        `shape, add --migrated ${name}=${last}. If the file is older than that migration, ${convert}`,
+        `shape, add --migrated ${name}=${last}. If the file is older, ${convert}`,
     );
   }
   if (earlierMigrations.includes(passed)) {

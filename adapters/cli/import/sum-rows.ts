@@ -91,8 +91,9 @@ export class SumRows {
   /** The text that names a row of sums. Undefined: it is a record. */
   private findLabel(row: Row): string | undefined {
     if (mayBeLabel(row.key) && this.isLabelledByKey(row)) return row.key;
-    const isSuspect = row.texts.length <= 1 || hasSum(row, 1);
-    if (!isSuspect) return undefined;
+    const mayStandOut = row.filled.length < this.columns.size || this.isOddKey(row.key);
+    const isSuspect = row.texts.length === 1 && (mayStandOut || this.hasRefusedSums);
+    if (!isSuspect && !hasSum(row, 1)) return undefined;
     const label = row.texts.find((text) => mayBeLabel(text) && this.isLabelledBy(text, row));
     return label ?? (this.isUnlabelledSum(row) ? row.key : undefined);
   }
