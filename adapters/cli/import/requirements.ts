@@ -36,8 +36,8 @@ export function requireShape(
     'deploy the migration there, and export the table again';
   if (passed === undefined) {
     throw new InputError(
-      `it does not say that it has passed the migration ${last} of ${name}. If it has the new ` +
-        `shape, add --migrated ${name}=${last}. If the file is older, ${convert}`,
+      `it does not say that it has passed the migration ${last} of ${name}. If the file is older ` +
+        `than that migration, ${convert}. If it has the new shape, add --migrated ${name}=${last}`,
     );
   }
   if (earlierMigrations.includes(passed)) {
