@@ -19,7 +19,7 @@ import type { MigrationProgress } from '../data/indexes.js';
 import { keyOfText, textOfKey, timersTable } from '../data/layout.js';
 import { withDefaults } from '../data/rows.js';
 import { AppError, codes } from '../wire/errors.js';
-import { awaitedMigration, passedMigrations } from '../leader/migration-progress.js';
+import { awaitedMigration, lastPassed } from '../leader/migration-progress.js';
 import type { Runtime } from '../run/runtime.js';
 import type { FoundRecord } from './checks.js';
 import { faultOf, importFaultOf } from './checks.js';
@@ -216,14 +216,6 @@ export function firstRows(
   });
   if (stop !== null) throw stop;
   return rows;
-}
-
-/** The last migration that the record with this key has passed. */
-export function lastPassed(
-  progress: MigrationProgress | undefined,
-  key: string,
-): string | undefined {
-  return progress?.names[passedMigrations(progress, key) - 1];
 }
 
 /** Records outlast the definition of their table. */

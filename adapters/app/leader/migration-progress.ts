@@ -24,6 +24,14 @@ export function openPlaceOf({ names, next }: MigrationProgress): number {
   return names.length - Number(next !== null);
 }
 
+/** The last migration that the record with this key has passed. */
+export function lastPassed(
+  progress: MigrationProgress | undefined,
+  key: string,
+): string | undefined {
+  return progress?.names[passedMigrations(progress, key) - 1];
+}
+
 /** The number of migrations that this record has passed. */
 export function passedMigrations(progress: MigrationProgress, key: string): number {
   const hasPassed = progress.next !== null && keyOfText(key) < keyOfText(progress.next);

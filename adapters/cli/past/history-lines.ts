@@ -1,5 +1,5 @@
 /** The lines of `history`, as text or as JSON. */
-import { lastPassed } from '../../app/admin/reads.js';
+import { lastPassed } from '../../app/leader/migration-progress.js';
 import { recordText } from '../../app/admin/record-text.js';
 import type { MigrationProgress } from '../../app/data/indexes.js';
 import { textOfKey, timersTable } from '../../app/data/layout.js';

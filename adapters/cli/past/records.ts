@@ -5,7 +5,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { adminCodes } from '../../app/admin/errors.js';
 import type { ExportedRows, ListOptions, Row, Rows, TableSummary } from '../../app/admin/reads.js';
-import { lastPassed } from '../../app/admin/reads.js';
+import { lastPassed } from '../../app/leader/migration-progress.js';
 import { recordText } from '../../app/admin/record-text.js';
 import { decodeRecord } from '../../app/data/app-state.js';
 import type { MigrationProgress } from '../../app/data/indexes.js';
