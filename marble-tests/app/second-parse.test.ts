@@ -1,8 +1,9 @@
 /** A table's schema may change a record only once. */
 import * as v from 'valibot';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { defineApp, table } from '../../adapters/app/index.js';
+import { requireStableOutput } from '../../adapters/app/data/second-parse.js';
 import type { Schema } from '../../adapters/app/model/schema.js';
 import { SteppedCluster } from './stepped-cluster.js';
 
@@ -71,4 +72,51 @@ it('refuses it in a patch, an edit and a migration, and still reads the record',
   await cluster.deploy(shop(Priced, { keep: (old: object) => old }));
   await cluster.until(() => cluster.reported.length > 1);
   expect(cluster.reported.slice(0, 2)).toEqual(Array(2).fill(expect.stringContaining(refusal)));
+});
+
+describe.each([1, 2, 3, 4, 5, Infinity])('with a clock that ticks after %d reads', (reads) => {
+  type Row = { price: number; at?: number; meta?: object };
+  type Change = (row: Row, now: () => number) => Row;
+  const Row = z.custom<Row>();
+
+  /** `isFast`: the clock also ticks at each later read. */
+  function issueOf(change: Change, isFast: boolean): string | undefined {
+    let count = 0;
+    const now = (): number => Math.min(Math.max((count += 1) - reads, 0), isFast ? Infinity : 1);
+    const schema = Row.transform((row) => change(row, now));
+    const given = { price: 12 };
+    try {
+      requireStableOutput(schema, given, schema.parse(given), (issue) => new Error(issue));
+    } catch (error) {
+      return (error as Error).message;
+    }
+  }
+
+  describe.each<[string, Change]>([
+    ['in a copy', (row, now) => ({ ...row, at: now() })],
+    ['in place', (row, now) => Object.assign(row, { at: now() })],
+    ['in a nested field', (row, now) => ({ ...row, meta: { at: [new Date(now())] } })],
+  ])('a time stamp %s', (_, stamp) => {
+    it.each([false, true])('is accepted (fast: %s)', (isFast) => {
+      expect(issueOf(stamp, isFast)).toBeUndefined();
+    });
+
+    it.each([false, true])('does not hide a repeated transform (fast: %s)', (isFast) => {
+      const copying: Change = (row, now) => stamp({ ...row, price: row.price * 100 }, now);
+      const inPlace: Change = (row, now) =>
+        stamp(Object.assign(row, { price: row.price * 100 }), now);
+      expect(issueOf(copying, isFast)).toContain(refusal);
+      expect(issueOf(inPlace, isFast)).toContain(refusal);
+    });
+  });
+});
+
+it('refuses a repeated transform beside a random value in the same field', async () => {
+  const price = z.object({ net: Cents }).transform((each) => ({ ...each, id: Math.random() }));
+  expect(await stored(z.object({ price }), { price: { net: 12 } })).toContain(refusal);
+});
+
+it('stores a record whose schema adds a random value', async () => {
+  const schema = z.object({}).transform(() => ({ id: Math.random() }));
+  expect(await stored(schema, {})).toEqual({ id: expect.any(Number) });
 });

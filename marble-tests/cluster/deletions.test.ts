@@ -209,6 +209,7 @@ describe('an app', () => {
       expect([code, text.includes('members'), text.includes('tokens')]).toEqual([0, true, false]);
       expect(text).not.toContain('$requests');
       expect(stderr).toMatch(/Left out the secret tables .*tokens.* --secrets/);
+      if (!/--raw|history/.test(line)) expect(stderr).not.toContain('$timers');
       const all = await outputOf(`${line} --secrets`);
       expect(all.text).toContain('tokens');
       expect(all.stderr).not.toContain('Left out');

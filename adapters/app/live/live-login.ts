@@ -67,8 +67,8 @@ const busyWarning =
 const maxWritingRuns = 5;
 
 const ifWriting =
-  'it changes a record that it reads, so each run causes the next: keep counters and times of ' +
-  'last use in records that it does not read, and redeem a ticket within one command';
+  'it changes a record that it reads, so each run causes the next: instead of a read and a ' +
+  'command, let one command check the session or ticket, change it and return the user';
 
 /** A run takes a few milliseconds of CPU, so heartbeats fit between such groups. */
 const runsPerTurn = 8;

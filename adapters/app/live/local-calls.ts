@@ -18,6 +18,8 @@ import type { CallOptions } from './call-options.js';
 import { abortOf } from './call-options.js';
 import { aborted } from './command-stream.js';
 import { encodeInput } from './input.js';
+import { sendFollowed } from './login-commands.js';
+import type { LoginRun } from './login-run.js';
 import { currentRun } from './login-run.js';
 import type { Sessions } from './sessions.js';
 
@@ -106,10 +108,20 @@ export function localCalls(
   // A procedure without an input may be the listener of an event.
   const used = (name: string, input: unknown): unknown =>
     procedureOf(sessions.runtime.app, name)?.input === null ? undefined : input;
+  const send = (name: string, input: unknown): Promise<unknown> =>
+    observablePromise(ask('command', name, input), scheduler);
+  const sendForLogin = async (run: LoginRun, name: string, input: unknown): Promise<unknown> => {
+    // The caller may change the input before it is sent.
+    const bytes = encodeInput(input);
+    const command = { caller, name, input: bytes };
+    return sendFollowed(sessions, run, command, () => send(name, plainValues.decode(bytes)));
+  };
   return {
     command: (name, input) => {
-      const result = observablePromise(ask('command', name, used(name, input)), scheduler);
-      currentRun()?.commands.push(result.catch(noop));
+      const run = currentRun();
+      if (run === undefined) return send(name, used(name, input));
+      const result = sendForLogin(run, name, used(name, input));
+      run.commands.push(result.catch(noop));
       return result;
     },
     query: (name, input, page, options) => {

@@ -2,6 +2,7 @@
 import type { Subscriber } from 'rxjs';
 import { merge, Observable } from 'rxjs';
 import type { ReadOptions } from '../../replica/index.js';
+import type { Key } from '../../store/index.js';
 import { isBookkeeping } from '../data/layout.js';
 import type { Reader, Reads } from '../data/reader.js';
 import type { Runtime } from '../run/runtime.js';
@@ -26,6 +27,7 @@ export interface AdapterReadOptions extends AppReadOptions {
 
 export class Logins {
   private readonly dependencies = new Dependencies<Subscriber<void>>();
+  private readonly deletions = new Dependencies<Subscriber<void>>();
   private readonly readers = new Set<Subscriber<void>>();
 
   constructor(runtime: Runtime, ended$: Observable<void>) {
@@ -33,8 +35,9 @@ export class Logins {
     const notify = (reader: Subscriber<void>): void => reader.next();
     store.commit$.subscribe(({ changes }) => {
       if (this.readers.size === 0) return;
-      for (const { key } of changes) {
+      for (const { key, value } of changes) {
         if (!isBookkeeping(key)) this.dependencies.forReadersOf(key, notify);
+        if (value === null) this.deletions.forReadersOf(key, notify);
       }
     });
     // A snapshot skips commits.
@@ -56,13 +59,21 @@ export class Logins {
     };
   }
 
-  private changesOf(reads: Reads): Observable<void> {
+  changesOf(reads: Reads): Observable<void> {
+    return this.watch(this.dependencies, reads);
+  }
+
+  deletionsOf(keys: readonly Key[]): Observable<void> {
+    return this.watch(this.deletions, { keys, ranges: [] });
+  }
+
+  private watch(dependencies: Dependencies<Subscriber<void>>, reads: Reads): Observable<void> {
     return new Observable((reader) => {
       this.readers.add(reader);
-      this.dependencies.add(reader, reads);
+      dependencies.add(reader, reads);
       return () => {
         this.readers.delete(reader);
-        this.dependencies.remove(reader, reads);
+        dependencies.remove(reader, reads);
       };
     });
   }

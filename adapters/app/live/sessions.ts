@@ -29,6 +29,7 @@ import type { Caller } from '../model/users.js';
 import { limitError, userKeyOf } from '../model/users.js';
 import { Budget, ReadBudget } from './budgets.js';
 import { Gateway } from './gateway.js';
+import { runPacer } from './live-login.js';
 import { Logins } from './logins.js';
 import { Moves } from './moves.js';
 import { Presence } from './presence.js';
@@ -57,6 +58,8 @@ export class Sessions implements SessionHost {
   readonly queries: Queries;
   readonly presence: Presence;
   readonly logins: Logins;
+  /** Paces the trials of the commands of logins. */
+  readonly mayTry$: Observable<void>;
   readonly moves: Moves;
   readonly warn: RareWarning;
   readonly slices: Slices;
@@ -78,6 +81,7 @@ export class Sessions implements SessionHost {
     this.queries = new Queries(runtime, scheduler, () => gateway.revision, this.ended$);
     this.presence = new Presence(runtime, gateway, this.ended$);
     this.logins = new Logins(runtime, this.ended$);
+    this.mayTry$ = runPacer(scheduler);
     this.moves = new Moves(node, state);
     this.warn = rarely(runtime.warn, scheduler);
     this.slices = new Slices(scheduler);

@@ -1,6 +1,7 @@
 /** What `export --sqlite` does with the tables of an app, and with the keys of a store. */
 import type { DatabaseSync } from 'node:sqlite';
 import { fromTagged } from '../../app/admin/record-text.js';
+import { timersTable } from '../../app/data/layout.js';
 import { errorMessage } from '../../errors.js';
 import type { RecordReader } from '../app/reader.js';
 import { recordCount } from '../app/text.js';
@@ -77,8 +78,9 @@ async function* copyRecords(
   const tables = new Tables(database, printNote);
   // Creates the empty tables, too.
   for (const { name } of await records.tables()) {
+    // An export has the timers only if it names them.
     const isSelected = (prefix: string): boolean =>
-      `${name}/`.startsWith(prefix) || prefix.startsWith(`${name}/`);
+      prefix.startsWith(`${name}/`) || (name !== timersTable && `${name}/`.startsWith(prefix));
     if (prefixesOf(selection).some(isSelected) && secrets.allows(name)) tables.table(name);
   }
   let done = 0;
