@@ -87,6 +87,7 @@ describe.each([1, 2, 3, 4, 5, Infinity])('with a clock that ticks after %d reads
     const given = { price: 12 };
     try {
       requireStableOutput(schema, given, schema.parse(given), (issue) => new Error(issue));
+      return undefined;
     } catch (error) {
       return (error as Error).message;
     }
@@ -118,5 +119,5 @@ it('refuses a repeated transform beside a random value in the same field', async
 
 it('stores a record whose schema adds a random value', async () => {
   const schema = z.object({}).transform(() => ({ id: Math.random() }));
-  expect(await stored(schema, {})).toEqual({ id: expect.any(Number) });
+  expect(await stored(schema, {})).toEqual({ id: expect.any(Number) as unknown });
 });
