@@ -39,7 +39,7 @@ of intended deletions before the import:
       --since 5734399 > lost.jsonl
   $ rxraft import lost.jsonl --missing --triggers writes
 
-With --from, the records are as they were stored, without defaults, and unchecked.
+With --from, the records are as stored, without defaults, and unchecked.
 Large data needs room in TMPDIR. A killed export leaves a copy of your data in
 TMPDIR/rxraft-past-*, so delete that.
 `;

@@ -26,7 +26,7 @@ export const { app, command, presence, query, task, trigger } = builderOf();
 type Body = (context: ContextOf<typeof command.internal>) => unknown;
 let body: Body = noop;
 
-/** `changes`: the migrations of `orders` and `totals`, and the `defaults` and `schema` of orders. */
+/** `changes`: the migrations of `orders` and `totals`, the `defaults` and `schema` of orders. */
 export function version(more: Record<string, Procedure> = {}, changes = {}) {
   return builderOf(changes).app({ ...more, run: command.internal((context) => body(context)) });
 }
