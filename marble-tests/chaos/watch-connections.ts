@@ -35,7 +35,7 @@ const idleTimeoutMs = 15_000;
 /** Uses the client of the package, which reconnects by itself. */
 export const watchByClient: OpenWatch = ({ nodes, key, isPrefix, from, onEvent, onViolation }) => {
   const client = keyValueClient(nodes, { webSocket: WebSocket });
-  const watched = isPrefix ? { prefix: key } : { key };
+  const watched = isPrefix ? { prefix: key, all: true as const } : { key };
   let close = (): void => undefined;
   const closed = new Promise<void>((resolve) => (close = resolve));
   client.watch$(watched, from === null ? {} : { from }).subscribe({
@@ -96,7 +96,7 @@ export function watchByCommand(program: string, isKilled: () => boolean): OpenWa
     const args = [
       ...['watch', '--nodes', nodes.join(), '--json', '--timeout', '20'],
       ...(from === null ? [] : ['--from', String(from)]),
-      ...(isPrefix ? ['--prefix', key] : [key]),
+      ...(!isPrefix ? [key] : key === '' ? [] : ['--prefix', key]),
     ];
     const child = startProcess(args, { program });
     const parser = new WatchOutputParser(onEvent, onViolation);
