@@ -52,6 +52,7 @@ export interface Caller {
 }
 
 export class AppWorkload implements Workload {
+  readonly needsResume = true;
   writes = 0;
   /** Commands that their callers gave up, with the outcome `unknown`. */
   givenUp = 0;

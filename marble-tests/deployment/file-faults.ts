@@ -6,7 +6,7 @@ import type { Database } from './database.js';
 import { damages, databaseIn } from './database.js';
 import { Folder, systemError } from './disk.js';
 import { folderPath } from './files.js';
-import { resync, rxraft } from './operator.js';
+import { resumeWork, resync, rxraft } from './operator.js';
 import { regrow, startAlone } from './restores.js';
 import type { WorkloadCluster } from './workload.js';
 import { workloadFaults } from './workload.js';
@@ -256,6 +256,7 @@ const recoverNode: Fault = async (cluster, member) => {
     '--yes',
   );
   await startAlone(cluster, member);
+  if (workload.needsResume) await resumeWork(cluster);
   await regrow(cluster, others);
   cluster.hold(databaseIn(member.folder) !== file, 'recover leaves the file');
 };

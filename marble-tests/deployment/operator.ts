@@ -1,4 +1,6 @@
 /** What an operator does with the command line. */
+import http from 'node:http';
+import net from 'node:net';
 import { Command } from 'commander';
 import { addBackupCommands } from '../../adapters/cli/backup-commands.js';
 import { clusterReport } from '../../adapters/cli/status.js';
@@ -30,6 +32,26 @@ export async function rxraft(
 
 export function resync(cluster: Cluster, member: Member): Promise<void> {
   return rxraft(cluster, member, 'resync', '--data', folderPath);
+}
+
+/** Sends what `rxraft resume` sends, until it is done. */
+export async function resumeWork(cluster: Cluster): Promise<void> {
+  for (let attempts = 0; ; attempts += 1) {
+    cluster.hold(attempts < 20, '(L) no success: resume');
+    const { address, host } = await cluster.elected();
+    const createConnection = () => net.connect({ host, port: Number(address.split(':')[1]) });
+    const headers = { 'content-type': 'application/json' };
+    const send = () =>
+      new Promise((resolve) => {
+        http
+          .request(`http://${address}/app`, { method: 'POST', headers, createConnection })
+          .on('response', (response) => resolve(response.resume().statusCode))
+          .on('error', resolve)
+          .end(JSON.stringify({ type: 'resume' }));
+      });
+    if ((await cluster.run(send)) === 200) return;
+    await cluster.wait(500);
+  }
 }
 
 export async function verdict(cluster: Cluster): Promise<string> {

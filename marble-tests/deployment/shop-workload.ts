@@ -34,6 +34,7 @@ import type { User, Workload } from './workload.js';
 const insertMs = 6;
 
 export class ShopWorkload implements Workload {
+  readonly needsResume = true;
   writes = 0;
   readonly model: ShopModel;
   private isOpen = true;

@@ -6,7 +6,7 @@ import type { Member, StartOptions } from './cluster.js';
 import { Cluster } from './cluster.js';
 import { databaseIn } from './database.js';
 import { Folder } from './disk.js';
-import { resize } from './operator.js';
+import { resize, resumeWork } from './operator.js';
 import { mountPageFiles } from './page-file.js';
 import { backUp, regrow, restore, startAlone } from './restores.js';
 import { compareStates } from './same-states.js';
@@ -25,6 +25,8 @@ export interface User {
 export interface Workload {
   /** The number of acknowledged writes. */
   readonly writes: number;
+  /** It is an app whose operator ends the hold of a restored or recovered cluster at once. */
+  readonly needsResume?: boolean;
   startNode(options: StartOptions): User & { readonly node: NodeHandle };
   connect(addresses: readonly string[]): User;
   /** Ends the writes. */
@@ -171,6 +173,7 @@ async function restoreBackup(cluster: WorkloadCluster): Promise<void> {
   cluster.branch(restored(), 'restored');
   await restore(cluster, member);
   await startAlone(cluster, member);
+  if (workload.needsResume) await resumeWork(cluster);
   await regrow(cluster, others);
 }
 
