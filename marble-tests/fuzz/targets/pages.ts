@@ -28,7 +28,9 @@ const board = app({
   }),
   hidden: command.internal(unreachable),
   secrets: query.internal(unreachable),
-  search: query(z.string(), ({ db }, prefix) => db.posts.byKey().range({ prefix }).keys()),
+  search: query(z.string(), ({ db }, prefix) =>
+    db.posts.byKey().range({ prefix, all: true }).keys(),
+  ),
   up: query(({ db, page }) => db.posts.page(page)),
   down: query(({ db, page }) => db.posts.byKey().reverse().page(page)),
   all: query(({ db }) => ({
