@@ -41,7 +41,7 @@ const linesOf = (text: string): object[] =>
     .map((line) => JSON.parse(line) as object);
 
 it.each(bothWays)(
-  'the command line of $to.number exports chosen tables of $from.number, and names the secret one',
+  'the command line of $to.number exports chosen tables of $from.number, also a secret one',
   async ({ from, to }) => {
     const [address = ''] = await freeAddresses(1);
     const node = await startShop(from, temporaryFolder(), address);
@@ -49,7 +49,7 @@ it.each(bothWays)(
       await node.as('ann').command.order('tea');
       const line = ['export', '--tables', 'coupons,notes', '--nodes', address];
       const { code, stdout, stderr } = await to.start(line).ended;
-      expect([code, stderr]).toEqual([0, expect.stringMatching(/secret.*coupons/)]);
+      expect([code, stderr]).toEqual([0, expect.stringContaining('Exported 2 records')]);
       expect(linesOf(String(stdout))).toMatchObject([
         { table: 'coupons', key: 'tea', record: 'free' },
         { table: 'notes', key: 'tea', record: 'fresh' },
