@@ -40,6 +40,7 @@ class Run {
 }
 
 export class HoldWorkload implements Workload {
+  readonly needsResume = false;
   readonly model: HoldModel;
   private isOpen = true;
   /** From the answer to a hold until the operator sends a resume. */
