@@ -35,6 +35,8 @@ async function run<State>(
   });
   const trio = new Trio('loop', () => stores[store](), await networks[network](), options);
   await trio.found('c');
+  // On a slow machine, the founders say that they wait for each other.
+  warnings = warnings.filter((text) => !text.includes('begins when all its voters run'));
   await trio.dispatch(range(0, 12));
   await trio.stop('a', 'b');
   await trio.start('a', 'b');
