@@ -1,6 +1,6 @@
-/** Refuses the rows in which a spreadsheet sums up other rows, and the notes below its rows. */
+/** Refuses the rows in which a spreadsheet sums up other rows, and the footers below its rows. */
 import { refuse } from './scalars.js';
-import { isCompoundLabel, isLabel, mayBeLabel } from './sum-labels.js';
+import { isCharge, isCompoundLabel, isLabel, mayBeLabel, mayBeName } from './sum-labels.js';
 
 type Cells = readonly (readonly [name: string, cell: unknown])[];
 
@@ -26,6 +26,7 @@ interface Row {
 }
 
 const sumsUp = 'looks like a row that sums up others';
+const isFooter = 'looks like a footer, such as a line of tax or shipping';
 const remedy = 'delete the row, or give --keep-sums if it is a record';
 /** As in "Source: ERP" or "* without tax". */
 const noteMarks = /:(\s|$)|^[*©]/;
@@ -34,6 +35,7 @@ export class SumRows {
   /** Those of the first row. */
   private readonly columns = new Map<string, Column>();
   private rows = 0;
+  /** NaN: some key is no number. */
   private keySum = 0;
   private hasDigitKeys = true;
   private hasSpacedKey = false;
@@ -42,7 +44,7 @@ export class SumRows {
   private hasBareRow = false;
   private hasRefusedSums = false;
 
-  /** Throws an InputError for sums or a note. `valueOf`: what the record has for a column. */
+  /** Throws an InputError for sums or a footer. `valueOf`: what the record has for a column. */
   add(cells: Cells, keyColumn: string, key: string, valueOf: (name: string) => unknown): void {
     const row: Row = { key, amounts: [], texts: [], filled: [] };
     const { amounts, texts, filled } = row;
@@ -65,6 +67,7 @@ export class SumRows {
       refuse(label, `${sumsUp}: ${remedy}`);
     }
     if (isBare && this.isNote(key)) refuse(key, `looks like a note below the rows: ${remedy}`);
+    if (this.isFooter(row)) refuse(key, `${isFooter}: ${remedy}`);
 
     this.rows += 1;
     this.keySum += Number(key);
@@ -82,9 +85,12 @@ export class SumRows {
   /** For a row whose key is invalid. Throws if a label stands in for the key. */
   checkKeyless(cells: Cells, keyCell: unknown): void {
     for (const cell of isBlank(keyCell) ? cells.map(([, each]) => each) : [keyCell]) {
-      if (typeof cell !== 'string' || !isLabel(cell)) continue;
-      this.hasRefusedSums = true;
-      refuse(cell, `${sumsUp}: delete the row`);
+      if (typeof cell !== 'string') continue;
+      if (isLabel(cell)) {
+        this.hasRefusedSums = true;
+        refuse(cell, `${sumsUp}: delete the row`);
+      }
+      if (isCharge(cell) && !mayBeName(cell)) refuse(cell, `${isFooter}: delete the row`);
     }
   }
 
@@ -128,8 +134,25 @@ export class SumRows {
 
   private isNote(key: string): boolean {
     if (this.rows === 0 || this.hasBareRow) return false;
-    const isPhrase = this.hasDigitKeys && !this.hasSpacedKey && key.includes(' ');
-    return isPhrase || this.isOddKey(key) || (!this.hasMarkedKey && noteMarks.test(key));
+    return this.isUnlikeIds(key) || (!this.hasMarkedKey && noteMarks.test(key));
+  }
+
+  /** A row with a name is a record among keys such as "ann1", but not among numbers. */
+  private isFooter(row: Row): boolean {
+    const { key, amounts, texts, filled } = row;
+    if (this.rows === 0) return false;
+    if (this.isUnlikeIds(key)) {
+      if (isCharge(key) && (!mayBeName(key) || !Number.isNaN(this.keySum))) return true;
+      return (!Number.isNaN(this.keySum) || !hasName(texts)) && this.hasGap(filled);
+    }
+    if (amounts.length === 0 || !isCharge(key)) return false;
+    if (this.hasGap(filled)) return true;
+    return !hasName(texts) && (!mayBeName(key) || hasSum(row, 2));
+  }
+
+  /** Each key above it has a digit. This one has none, or is the first phrase, as "VAT 19%". */
+  private isUnlikeIds(key: string): boolean {
+    return this.isOddKey(key) || (this.hasDigitKeys && !this.hasSpacedKey && key.includes(' '));
   }
 
   private standsOut({ key, filled }: Row): boolean {
@@ -158,6 +181,10 @@ function hasSum({ amounts }: Row, minAddends: number): boolean {
 
 function hasOnlySums({ amounts }: Row, minAddends: number): boolean {
   return amounts.length > 0 && amounts.every((each) => isSum(each, minAddends));
+}
+
+function hasName(texts: readonly string[]): boolean {
+  return texts.some((text) => /\p{L}/u.test(text));
 }
 
 function isBlank(cell: unknown): boolean {

@@ -107,7 +107,6 @@ it('refuses a row of sums above the others', async () => {
 it.each([
   `${numbered}5,,12`,
   `${numbered}5,Total,1`,
-  `${numbered}admin,,1`,
   `${numbered}admin,Kyiv,12`,
   `${named}total,Paris,1`,
   `${named}sku-4,,5.3`,

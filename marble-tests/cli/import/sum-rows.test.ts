@@ -45,6 +45,39 @@ it.each([
   expect((await read(file, '--keep-sums')).said).toBe('');
 });
 
+const fees = 'id;name;fee\n1;Tee;1,50\n2;Kaffee;2,50\n';
+const dishes = 'id,name,fee\nnoodles,Wok,8\nrice,Pot,5\n';
+
+it.each([
+  [`${fees}MwSt;;0,76`, `${fees}3;;0,76`],
+  [`${fees}zzgl. 19% MwSt.;;0,76`, `${fees}3a;;0,76`],
+  [`${fees}ALV 24%;;0,96`, `${fees}3;ALV 24%;0,96`],
+  [`${fees}Toimitus;Posti;`, `${fees}admin;Root;0`],
+  [`${fees}Versand;DHL;4,90`, `${fees}3;Versand;4,90`],
+  ['id,name,fee\nA-1,a,1\nA-2,b,2\nToimitus,,5', 'id,name,fee\nann1,a,1\nbob2,b,2\ncy,c,'],
+  [`${dishes}VAT (20%),,2.6`, `${dishes}soup,,2.6`],
+  [`${dishes}Shipping & handling,,4`, `${dishes}Shipping box,,4`],
+  [`${dishes}Discount,10%,-1.3`, `${dishes}Discount,Voucher,-1.3`],
+  [`${dishes}Nettobetrag,,10.92`, `${dishes}Netzteil,,10.92`],
+  [`${dishes}Gross,,15.6`, `${people}Gross,7`],
+  [`${people}Sales tax,2.4`, `${people}Porto,2.4`],
+  [`${people}Net,30`, `${people}Iva,3`],
+])('refuses the footer of %j, but stores %j', async (file, correct) => {
+  const { records, said } = await read(file);
+  expect(Object.keys(records)).toHaveLength(2);
+  expect(said).toMatch(/^line 4: ".+" looks like a footer.*--keep-sums/);
+  for (const stored of [await read(file, '--keep-sums'), await read(correct)]) {
+    expect([Object.keys(stored.records).length, stored.said]).toEqual([3, '']);
+  }
+});
+
+it.each([
+  [`${fees};MwSt;0,76`, ''],
+  [`${fees}MwSt;;0,76`, '--types id=number'],
+])('names the footer of %j, and not its invalid key', async (file, flags) => {
+  expect((await read(file, flags)).said).toMatch(/^line 4: "MwSt" looks like a footer.*the row$/);
+});
+
 it.each([
   [`${items},Summe,13,2`, ''],
   [`${items}Summe,,13,2`, '--types id=number'],
