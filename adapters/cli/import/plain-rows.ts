@@ -67,7 +67,7 @@ export class PlainRows {
     private readonly storedOf: (key: string) => Promise<unknown> = () => Promise.resolve(null),
   ) {
     this.shape = new Shape(schema);
-    this.spellings = new Spellings(position, flags.dates);
+    this.spellings = new Spellings(position, flags);
     this.values = new Values(flags, flags.keepUnknown ?? this.shape.isLoose, this.spellings);
     this.useColumns(flags);
   }

@@ -80,7 +80,8 @@ export class Shape {
 
   /** The same place, with the type that the operator has given. */
   withType(type: string): Shape {
-    if (this.types.join() === type) return this;
+    // For a field of integers, the given type also admits amounts with a currency.
+    if (this.types.join() === type && !this.isInteger && type !== 'bigint') return this;
     const schema = { type: this.allowsNull ? [type, 'null'] : type };
     return new Shape(this.root, [schema], this.isRequired, true);
   }

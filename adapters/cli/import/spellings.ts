@@ -3,6 +3,7 @@
  * 12,5 in any column. A value that nothing settles is refused.
  */
 import { InputError } from '../input.js';
+import { splitAmount } from './currencies.js';
 import { lookAheadText } from './look-ahead.js';
 import type { Position } from './position.js';
 import { describeLine } from './position.js';
@@ -39,10 +40,12 @@ export class Spellings {
   private readonly mark: Evidence = { remedy: markHint, proofs: [] };
   /** By column and separator, since 25.03.2030 proves nothing about 04/03/2030. */
   private readonly orders = new Map<Shape, Record<string, Evidence>>();
+  /** By column: the first currency, and a description of its value. */
+  private readonly currencies = new Map<Shape, { currency: string; proof: string }>();
 
   constructor(
     private readonly position: Position,
-    private readonly order: RowFlags['dates'],
+    private readonly flags: Pick<RowFlags, 'dates' | 'decimal'>,
   ) {}
 
   /** While `read` runs, an ambiguous value gets any of its readings. */
@@ -55,12 +58,37 @@ export class Spellings {
     }
   }
 
-  /** Writes the number of a CSV cell as JSON does. Any other text stays as it is. */
-  withPoint(cell: string, mark: CellMark | undefined): string {
-    if (mark === undefined || /^-?\d+$/.test(cell)) return cell;
+  /** Writes an amount, or the number of a CSV cell, as JSON does. Any other text stays as it is. */
+  bareNumberOf(cell: string, column: Shape, mark: CellMark | undefined): string {
+    if (/^-?\d+$/.test(cell)) return cell;
     const { proofs } = this.mark;
     if (proofs[0] && !proofs[1] && /^-?\d+\.\d\d?$/.test(cell)) return cell;
-    const text = cell.replace(/[−－-．０-９]/g, (sign) =>
+    if (/\d\s?%$/.test(cell)) {
+      refuse(cell, 'is a percentage, and 19% may be stored as 19 or 0.19: write it without %');
+    }
+    const amount = splitAmount(cell);
+    if (amount === undefined) return mark === undefined ? cell : this.withPoint(cell, cell, mark);
+    this.checkCurrency(cell, amount.currency, column);
+    // An amount is formatted for people, so 1.234 € may be 1234 also in a file with commas.
+    return this.withPoint(cell, amount.number, this.flags.decimal ?? 'unknown');
+  }
+
+  private checkCurrency(cell: string, currency: string, column: Shape): void {
+    const type = column.types.join();
+    if ((column.isInteger || type === 'bigint') && !column.isGiven) {
+      const cause = `${quoted(cell)} has a currency, but a field of integers may count cents`;
+      const remedy = `write cents, or if it counts whole ${currency}, give --types COLUMN=${type}`;
+      throw new Ambiguity(`${cause}: ${remedy}`);
+    }
+    const first = this.currencies.get(column) ?? { currency, proof: this.describe(cell) };
+    this.currencies.set(column, first);
+    if (first.currency === currency) return;
+    const cause = `${quoted(cell)} names its currency unlike ${first.proof}`;
+    throw new Ambiguity(`${cause}: write the column in one currency, with one sign or code`);
+  }
+
+  private withPoint(cell: string, number: string, mark: CellMark): string {
+    const text = number.replace(/[−－-．０-９]/g, (sign) =>
       sign === '−' ? '-' : sign.normalize('NFKC'),
     );
     if (mark === '.' || mark === ',') {
@@ -76,9 +104,10 @@ export class Spellings {
   isoOf(text: string, column: Shape): string {
     const readings = readingsOf(text);
     if (readings[0] === readings[1]) return readings[0] ?? text;
-    if (this.order !== undefined) {
-      const iso = readings[this.order === 'day-first' ? 0 : 1];
-      return iso ?? refuse(text, `is not a date with --dates ${this.order}`);
+    const { dates } = this.flags;
+    if (dates !== undefined) {
+      const iso = readings[dates === 'day-first' ? 0 : 1];
+      return iso ?? refuse(text, `is not a date with --dates ${dates}`);
     }
     const bySeparator = this.orders.get(column) ?? {};
     this.orders.set(column, bySeparator);
@@ -123,6 +152,10 @@ export class Spellings {
       const remedy = 'write them in one way, and import the whole file again';
       refuse(text, `is spelt unlike ${earlier}, so earlier rows may be misread: ${remedy}`);
     }
-    proofs[side] ??= `${quoted(text)} in ${describeLine(this.position.line, this.position.row)}`;
+    proofs[side] ??= this.describe(text);
+  }
+
+  private describe(text: string): string {
+    return `${quoted(text)} in ${describeLine(this.position.line, this.position.row)}`;
   }
 }

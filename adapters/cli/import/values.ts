@@ -153,10 +153,12 @@ export class Values {
       case 'text':
         return shape.isIsoDay ? this.dayOf(text, shape) : given;
       case 'number':
-        if (!/^\d{4}-\d\d-/.test(text)) return numberOf(this.spellings.withPoint(text, mark));
-        return refuse(text, 'is not a number: --types COLUMN=ms stores milliseconds since 1970');
+        if (/^\d{4}-\d\d-/.test(text)) {
+          refuse(text, 'is not a number: --types COLUMN=ms stores milliseconds since 1970');
+        }
+        return numberOf(this.spellings.bareNumberOf(text, shape, mark));
       case 'bigint':
-        return bigintOf(this.spellings.withPoint(text, mark));
+        return bigintOf(this.spellings.bareNumberOf(text, shape, mark));
       case 'boolean':
         return booleanOf(text);
       case 'date':

@@ -1,0 +1,20 @@
+/** Splits an amount such as -$5.00 or 1,50 € into its number and its currency. */
+
+export interface Amount {
+  readonly number: string;
+  /** As it is written: a sign such as € or US$, or a code of ISO 4217. */
+  readonly currency: string;
+}
+
+const unit = String.raw`(?<currency>[A-Z]{0,3}\p{Sc}|[A-Z]{3})`;
+const digits = String.raw`(?<digits>[+−-]?[.,]?\d(?:[\d.,'’\s]*\d)?)`;
+const before = new RegExp(String.raw`^(?<sign>[+−-]?)${unit}\s?${digits}$`, 'u');
+const after = new RegExp(String.raw`^${digits}\s?${unit}$`, 'u');
+const codes = new Set(Intl.supportedValuesOf('currency'));
+
+/** Undefined: the text has no currency, or no number beside it. */
+export function splitAmount(text: string): Amount | undefined {
+  const { sign = '', digits, currency } = (before.exec(text) ?? after.exec(text))?.groups ?? {};
+  if (currency === undefined || !(codes.has(currency) || /\p{Sc}/u.test(currency))) return;
+  return { number: `${sign}${digits}`, currency };
+}
