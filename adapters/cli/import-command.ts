@@ -44,6 +44,7 @@ is written, and the error names its line, its value and the remedy.
 The first 10,000 rows or 4 MiB must show what 04/03/2030 and 1,234 mean: by a
 day above 12 in that column, or by a number such as 12,5 in any column.
 Otherwise, give --dates or --decimal. Titles above a CSV header are skipped.
+A year of two digits needs --years-from, and 26-01-31 also needs --dates.
 
 JSON's null and the text of --null mean no value: the field gets null if it
 allows that, and otherwise its default. "" is the empty text in a text field,

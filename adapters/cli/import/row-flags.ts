@@ -8,6 +8,8 @@ import { isNamedZone } from './zones.js';
 export const columnTypes =
   'text number bigint boolean date epoch-s epoch-ms ms iso bytes json'.split(' ');
 
+const dateOrders = ['day-first', 'month-first', 'year-first'] as const;
+
 type Pairs = ReadonlyMap<string, string>;
 
 export interface RowFlags {
@@ -17,7 +19,9 @@ export interface RowFlags {
   readonly ignore?: readonly string[];
   readonly zone?: string;
   readonly decimal?: '.' | ',';
-  readonly dates?: 'day-first' | 'month-first';
+  readonly dates?: (typeof dateOrders)[number];
+  /** The first of the 100 years that a year of two digits can mean. */
+  readonly yearsFrom?: number;
   readonly spaces?: 'trim' | 'keep';
   readonly null?: string;
   readonly encoding?: string;
@@ -29,7 +33,7 @@ export interface RowFlags {
 
 const needKey = [
   ...['types', 'rename', 'ignore', 'zone', 'decimal', 'dates', 'spaces', 'null', 'encoding'],
-  ...['keepSums', 'allowAbsent'],
+  ...['yearsFrom', 'keepSums', 'allowAbsent'],
 ];
 
 export function addRowFlags(command: Command): Command {
@@ -40,7 +44,8 @@ export function addRowFlags(command: Command): Command {
     .option('--ignore <columns>', 'leave these columns out', namesOf)
     .option('--zone <zone>', 'of times without one: UTC, Europe/Berlin, +01:00', zoneOf)
     .addOption(new Option('--decimal <mark>', 'of numbers in CSV').choices(['.', ',']))
-    .addOption(new Option('--dates <order>', 'of 04/03/2030').choices(['day-first', 'month-first']))
+    .addOption(new Option('--dates <order>', 'of 04/03/2030').choices(dateOrders))
+    .option('--years-from <year>', 'of 31-Jan-26: 1950 means 1950 to 2049', yearOf)
     .addOption(new Option('--spaces <action>', 'around CSV cells').choices(['trim', 'keep']))
     .option('--null <text>', `the text for no value; '""' if each text has quotes`)
     .option('--encoding <name>', 'if not Unicode, such as windows-1252', encodingOf)
@@ -84,6 +89,11 @@ function zoneOf(text: string): string {
   throw new InvalidArgumentError(
     'Give UTC, a zone such as Europe/Berlin, or a fixed offset such as +01:00.',
   );
+}
+
+function yearOf(text: string): number {
+  if (/^[12]\d{3}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError('Give a year of four digits, such as 1950.');
 }
 
 function encodingOf(text: string): string {

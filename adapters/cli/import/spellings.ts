@@ -29,7 +29,16 @@ interface Evidence {
   used?: Side;
 }
 
+/** What is known of the dates that a column writes with one separator. */
+interface DateEvidence extends Evidence {
+  /** Some value can only end with its year of two digits, as 11/25/26 and 25-11-85 do. */
+  hasYearLast?: true;
+}
+
 const orderHint = 'give --dates day-first or --dates month-first';
+const centuryHint = 'give the first of its 100 years, as in --years-from 1950 for 1950 to 2049';
+const monthBeforeYear = /^((0?[1-9]|1[0-2]) \d+|\d+ (0?[1-9]|1[0-2])) \d\d$/;
+const yearMonthDay = /^\d\d (0?[1-9]|1[0-2]) (0?[1-9]|[12]\d|3[01])$/;
 
 export class Ambiguity extends InputError {}
 
@@ -39,13 +48,13 @@ export class Spellings {
   private isLearning = false;
   private readonly mark: Evidence = { remedy: markHint, proofs: [] };
   /** By column and separator, since 25.03.2030 proves nothing about 04/03/2030. */
-  private readonly orders = new Map<Shape, Record<string, Evidence>>();
+  private readonly orders = new Map<Shape, Record<string, DateEvidence>>();
   /** By column: the first currency, and a description of its value. */
   private readonly currencies = new Map<Shape, { currency: string; proof: string }>();
 
   constructor(
     private readonly position: Position,
-    private readonly flags: Pick<RowFlags, 'dates' | 'decimal'>,
+    private readonly flags: Pick<RowFlags, 'dates' | 'decimal' | 'yearsFrom'>,
   ) {}
 
   /** While `read` runs, an ambiguous value gets any of its readings. */
@@ -102,18 +111,54 @@ export class Spellings {
 
   /** Writes a date in ISO 8601. Any other text stays as it is. */
   isoOf(text: string, column: Shape): string {
-    const readings = readingsOf(text);
+    const readings = readingsOf(text, (day) => this.addCentury(text, day, column));
     if (readings[0] === readings[1]) return readings[0] ?? text;
     const { dates } = this.flags;
-    if (dates !== undefined) {
+    if (dates === 'day-first' || dates === 'month-first') {
       const iso = readings[dates === 'day-first' ? 0 : 1];
       return iso ?? refuse(text, `is not a date with --dates ${dates}`);
     }
+    return this.choose(text, readings, this.orderOf(text, column)) ?? text;
+  }
+
+  /**
+   * Only `--dates` puts the year first: otherwise the typo 31-11-26 would prove that for its column.
+   * With points or a month's name, the year is last by custom.
+   */
+  private addCentury(text: string, day: string, column: Shape): string {
+    const { dates, yearsFrom } = this.flags;
+    const mayBeFirst = dates === undefined && yearMonthDay.test(day);
+    const evidence = this.orderOf(text, column);
+    if (!mayBeFirst && monthBeforeYear.test(day)) evidence.hasYearLast = true;
+    const isDoubtful = mayBeFirst && !evidence.hasYearLast && !/^\d+\./.test(text);
+    if (yearsFrom === undefined || isDoubtful) {
+      if (!this.isLearning) throw this.shortYearError(text, day, isDoubtful);
+      this.hasDoubts = true;
+    }
+    const from = yearsFrom ?? 2000;
+    return day.replace(dates === 'year-first' ? /^\d\d(?= )/ : /\d\d$/, (digits) =>
+      String(from + ((Number(digits) + 100 - (from % 100)) % 100)),
+    );
+  }
+
+  private shortYearError(text: string, day: string, isDoubtful: boolean): Ambiguity {
+    const { dates, yearsFrom } = this.flags;
+    const century = `does not tell its century: ${centuryHint}`;
+    const order = 'may begin with its year: give --dates year-first, day-first or month-first';
+    if (isDoubtful) {
+      const causes = yearsFrom === undefined ? `${order}. It also ${century}` : order;
+      return new Ambiguity(`${quoted(text)} ${causes}`);
+    }
+    const mayBeFirst = dates === undefined && /^\d\d (0?\d|1[0-2]|\D+) /.test(day);
+    const advice = mayBeFirst ? '. If its year comes first, also give --dates year-first' : '';
+    return new Ambiguity(`${quoted(text)} ${century}${advice}`);
+  }
+
+  private orderOf(text: string, column: Shape): DateEvidence {
     const bySeparator = this.orders.get(column) ?? {};
     this.orders.set(column, bySeparator);
     const separator = /\D/.exec(text)?.[0] ?? '';
-    const evidence = (bySeparator[separator] ??= { remedy: orderHint, proofs: [] });
-    return this.choose(text, readings, evidence) ?? text;
+    return (bySeparator[separator] ??= { remedy: orderHint, proofs: [] });
   }
 
   private choose(

@@ -1,17 +1,17 @@
 /** Rewrites the dates of spreadsheets, such as 25.11.2030 or Nov 25, 2030 8:30 PM, in ISO 8601. */
 import { DateTime, Info } from 'luxon';
-import { refuse } from './scalars.js';
 
 type Parse = (text: string) => DateTime;
 
 /** A day, a time without its fraction, and what follows. */
 const parts = /^(.+?)(?:[ ,T]+(\d\d?:\d\d(?::\d\d)?)(\.\d+)? ?([ap]m)?(.*))?$/i;
+const lacksCentury = /^(([a-z]+ )?(\d\d? (\d\d?|[a-z]+)|[a-z]+ \d\d?) \d\d|\d\d \d\d? \d)$/i;
 const maxLength = 80;
 const options = { locale: 'en-US', zone: 'utc' };
 
 const dayFirst = parserOf('d M yyyy');
 const monthFirst = parserOf('M d yyyy');
-const yearFirst = parserOf('yyyy M d');
+const yearFirst = [parserOf('yyyy M d'), parserOf('yyyy MMM d')];
 const namedMonths = ['', 'EEE ', 'EEEE '].flatMap((weekday) =>
   ['d MMM', 'MMM d'].map((day) => parserOf(`${weekday}${day} yyyy`)),
 );
@@ -43,21 +43,25 @@ function parserOf(format: string): Parse {
   return (text) => DateTime.fromFormatParser(text, parser, options);
 }
 
-/** The ISO texts if the day comes before the month, and if it comes after. Undefined: no date. */
-export function readingsOf(text: string): [string | undefined, string | undefined] {
+/**
+ * The ISO texts if the day comes before the month, and if it comes after. Undefined: no date.
+ * `addCentury` gets a day without a year of four digits, such as "31 Jan 26" or "26 01 31".
+ */
+export function readingsOf(
+  text: string,
+  addCentury: (day: string) => string,
+): [string | undefined, string | undefined] {
   const spaced = text.length > maxLength ? '' : text.replace(/\s+/g, ' ');
   const [, written = '', clock, fraction = '', half, zone] = parts.exec(spaced) ?? [];
-  const day = written
+  const words = written
     .replace(/[ ,./-]+(de )?/g, ' ')
     .replace(/\p{L}+/gu, translateMonth)
     .trim();
-  if (/^\w{1,9} \w{1,9} \d\d$/.test(day) && !/\d{4}/.test(day)) {
-    refuse(text, 'does not tell its century: write the year with four digits');
-  }
+  const day = lacksCentury.test(words) ? addCentury(words) : words;
   const time = clock === undefined ? '' : `T${clockOf(clock, half)}${fraction}${zone}`;
   const isoOf = (parse: Parse): string | undefined => parse(day).toISODate()?.concat(time);
   if (/^\d\d? \d/.test(day)) return [isoOf(dayFirst), isoOf(monthFirst)];
-  const parse = /^\d{4}/.test(day) ? yearFirst : namedMonths.find((each) => each(day).isValid);
+  const parse = (/^\d{4}/.test(day) ? yearFirst : namedMonths).find((each) => each(day).isValid);
   const iso = parse && isoOf(parse);
   return [iso, iso];
 }

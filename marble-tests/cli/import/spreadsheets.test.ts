@@ -128,11 +128,8 @@ it('takes an exponent in a field that allows fractions', async () => {
 
 it.each([
   ['25.11.2026 08:05', '--zone Europe/Berlin'],
-  ['3. März 26', 'four digits'],
   // It is October in Croatian, and November in Polish.
   ['3 listopada 2026', 'is not a date'],
-  ['25.11.26', 'four digits'],
-  ['25-Nov-26', 'four digits'],
   ['31.11.2026', 'is not a date'],
   ['Monday, November 25, 2026', 'is not a date'],
   ['25.11.2026 25:00Z', 'not a date that exists'],
