@@ -14,7 +14,7 @@ import { missingFieldError, missingFields } from './missing-fields.js';
 import type { Reader } from './reader.js';
 import { copyOf, fieldOf, hasFields, isPartOf, withDefaults } from './rows.js';
 import type { Source } from './selection.js';
-import { readRow, requireUsable, rowOf, Selected, withValues } from './selection.js';
+import { guarded, readRow, requireUsable, rowOf, Selected, withValues } from './selection.js';
 import { InvalidRecord, UnknownFields, withoutDropped } from './unknown-fields.js';
 
 const maxKeyBytes = 2048;
@@ -123,7 +123,7 @@ export class Table extends Selected implements TableWriter<unknown> {
     const fits = rows.size < remembered.records && (record?.length ?? 0) <= remembered.bytes;
     // A run may have several instances for the timers, which have no schema.
     if (fits && this.#layout.schema !== null) rows.set(id, copyOf(row));
-    return row;
+    return guarded(this.#source, row, record);
   }
 
   set(key: string, given: unknown): void {

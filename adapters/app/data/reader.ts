@@ -28,6 +28,12 @@ export interface Reads {
   readonly ranges: readonly Range[];
 }
 
+/** Sees what the app's code reads from a table. It may fail the run, or change a row in place. */
+export interface ReadGuard {
+  onRow(table: TableLayout, row: unknown, record: StoredRecord): void;
+  onIndex(table: TableLayout, index: IndexLayout): void;
+}
+
 export class Reader implements Reads {
   readonly keys: Key[] = [];
   readonly ranges: Range[] = [];
@@ -49,6 +55,8 @@ export class Reader implements Reads {
   generation = 0;
   /** Called at each read and write. It throws when the time of the run is over. */
   onAccess: (() => void) | undefined;
+  /** Set while a trigger runs. */
+  guard: ReadGuard | undefined;
   private maxCost = Infinity;
   private name = '';
   private fault: AppError | null = null;

@@ -172,7 +172,9 @@ export class Selected implements Selection<unknown, unknown> {
   }
 
   #range(): Range {
+    const { reader, table, index } = this.#source;
     requireUsable(this.#source);
+    if (index !== null && table.schema !== null) reader.guard?.onIndex(table, index);
     const { range, after: entries, isReversed } = this.#window;
     const own = intersect(range, withPrefix(this.#source.prefix));
     const after = entries.find((entry) => contains(own, entry)) ?? entries[0];
@@ -238,10 +240,10 @@ export class Selected implements Selection<unknown, unknown> {
 
   #recordOf(found: StoredRecord, id?: Key): unknown {
     const { index, reader, table } = this.#source;
-    if (index === null) return readRow(this.#source, found);
     // The entry and its record count as one.
-    reader.cost -= 1;
-    return readRow(this.#source, reader.get(table.prefix + (id ?? this.#idOf(found))));
+    if (index !== null) reader.cost -= 1;
+    const record = index === null ? found : reader.get(table.prefix + (id ?? this.#idOf(found)));
+    return guarded(this.#source, readRow(this.#source, record), record);
   }
 }
 
@@ -251,6 +253,16 @@ export function readRow({ reader, table, read }: Source, record: StoredRecord | 
   const path = missingFields(table, row)[0];
   if (record === null || path === undefined) return row;
   throw missingFieldError(table, textOfKey(keyOf(record).slice(table.prefix.length)), path);
+}
+
+/** For a row that goes to the app's code. */
+export function guarded(
+  { reader, table }: Source,
+  row: unknown,
+  record: StoredRecord | null,
+): unknown {
+  if (record !== null && table.schema !== null) reader.guard?.onRow(table, row, record);
+  return row;
 }
 
 export function rowOf(table: TableLayout, record: StoredRecord | null): unknown {

@@ -22,7 +22,7 @@ import { plainValues } from '../model/users.js';
 import { blame, triggerOf } from '../run/blame.js';
 import type { DeclaredTrigger } from '../model/trigger.js';
 import { changeTrigger, triggersIn } from './trigger-entries.js';
-import { guardRow, unstoredFields } from './trigger-refusals.js';
+import { guardRow, unstoredFields } from './trigger-defaults.js';
 import type { Cursor } from '../data/triggers.js';
 import { cursorKey, decodeCursor, findTrigger } from '../data/triggers.js';
 

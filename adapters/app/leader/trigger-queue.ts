@@ -10,7 +10,8 @@
  * reads include those of its triggers, also in the statistics.
  *
  * data/triggers.ts says which triggers have begun, and trigger-pass.ts shows them the stored
- * records. trigger-refusals.ts refuses the writes that would make their results wrong.
+ * records. trigger-refusals.ts and trigger-defaults.ts refuse the writes that would make their
+ * results wrong.
  */
 import type { TimestampProvider } from 'rxjs';
 import type { Key } from '../../store/index.js';
@@ -33,12 +34,12 @@ import type { DeclaredTrigger, TriggerChange } from '../model/trigger.js';
 import { isLeftToPass, triggersIn } from './trigger-entries.js';
 import { notedScheduling, noteWrites } from './trigger-modes.js';
 import {
+  DefaultsGuard,
   guardRow,
-  missInAbsence,
-  missInMigration,
-  requireBegun,
+  noteStoredDefaults,
   storesDisputedField,
-} from './trigger-refusals.js';
+} from './trigger-defaults.js';
+import { missInAbsence, missInMigration, requireBegun } from './trigger-refusals.js';
 import type { StoredTrigger } from '../data/triggers.js';
 import { cursorKey, findTrigger } from '../data/triggers.js';
 
@@ -77,12 +78,16 @@ export class TriggerQueue {
     return this.depth > 0;
   }
 
-  /** `store` writes the value, or deletes the record. If a trigger throws, nothing is written. */
-  write(table: TableLayout, id: Key, value: Uint8Array | null, store: () => void): void {
+  /** `put` writes the value, or deletes the record. If a trigger throws, nothing is written. */
+  write(table: TableLayout, id: Key, value: Uint8Array | null, put: () => void): void {
     const { draft } = this;
-    if (this.shown?.has(table.prefix + id)) return store();
+    if (this.shown?.has(table.prefix + id)) return put();
     const record = draft.current(table.prefix + id);
     const old = record && valueOf(record);
+    const store = (): void => {
+      put();
+      noteStoredDefaults(draft, table.name, old, value);
+    };
     const change = this.changeOf(table, id, old, value);
     const isSame = isSameRow(change.before, change.after);
     // For a trigger that has seen another default, an equal record has changed.
@@ -185,6 +190,7 @@ export class TriggerQueue {
       this.depth = 0;
       this.shown = null;
       this.reporting.runLimit.trigger = undefined;
+      draft.guard = undefined;
       draft.migratedKey = null;
       draft.generation += 1;
     }
@@ -198,13 +204,15 @@ export class TriggerQueue {
     });
   }
 
-  private fire({ trigger: { name, run }, change, depth }: Firing): void {
+  private fire({ trigger, change, depth }: Firing): void {
+    const { name, run } = trigger;
     const { draft } = this;
     const { statistics, clock, runLimit } = this.reporting;
     const { cost } = draft;
     const begin = clock.now();
     this.depth = depth;
     runLimit.trigger = name;
+    draft.guard = new DefaultsGuard(draft, trigger);
     try {
       if (depth > maxDepth) {
         const rule = `triggers fire each other to a depth of ${maxDepth}, and ${name} exceeds it`;

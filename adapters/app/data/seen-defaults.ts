@@ -1,0 +1,61 @@
+/**
+ * A new, removed or changed default gives old records another value without a write. So the entry
+ * of a trigger notes the defaults of each table that it has used, and this file compares them with
+ * those of the program. leader/trigger-defaults.ts refuses what would mix the two.
+ */
+import { digestOf } from '../../replica/index.js';
+import { jsonSchemaOf } from '../model/json-schema.js';
+import { plainValues } from '../model/users.js';
+import type { TableLayout } from './layout.js';
+
+/**
+ * The digest of a default, or null for a field without one. `stored`: a write has stored a default
+ * that the trigger had not seen, so each record may have that value.
+ */
+export type SeenDefault = number | null | 'stored';
+
+export type SeenFields = readonly (readonly [field: string, seen: SeenDefault])[];
+
+export interface Comparison {
+  /** With the fields that are new in the schema. A trigger can't have used those before. */
+  readonly seen: SeenFields;
+  /** The entry of the trigger does not have `seen` yet. */
+  readonly isNew: boolean;
+  /** The fields whose default the trigger has not seen. */
+  readonly changed: readonly string[];
+  /** Those of `changed` that are `stored`. */
+  readonly stored: readonly string[];
+}
+
+/** Those of one table in this program. */
+export class TableDefaults {
+  readonly digests: ReadonlyMap<string, number>;
+  private declared: readonly string[] | undefined;
+
+  constructor(private readonly table: TableLayout) {
+    this.digests = new Map(
+      table.defaults.map(([field, value]) => [field, digestOf(plainValues.encode(value))]),
+    );
+  }
+
+  /** `known`: the defaults that a trigger without `noted` has seen. */
+  compare(
+    noted: SeenFields | undefined,
+    known: ReadonlyMap<string, number> = this.digests,
+  ): Comparison {
+    const { digests } = this;
+    this.declared ??= Object.keys(jsonSchemaOf(this.table.schema).properties ?? {});
+    // If the schema does not list its fields, each one may have existed before.
+    const isListed = this.declared.length > 0;
+    const fields = new Set([...this.declared, ...digests.keys()]);
+    const first = noted === undefined ? known : isListed ? digests : undefined;
+    const seen = new Map(noted ?? known);
+    for (const field of fields) if (!seen.has(field)) seen.set(field, first?.get(field) ?? null);
+    const changed = [...seen.keys()].filter(
+      (field) =>
+        (fields.has(field) || !isListed) && seen.get(field) !== (digests.get(field) ?? null),
+    );
+    const stored = changed.filter((field) => seen.get(field) === 'stored');
+    return { seen: [...seen], isNew: seen.size !== noted?.length, changed, stored };
+  }
+}
