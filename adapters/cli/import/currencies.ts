@@ -1,4 +1,4 @@
-/** Splits an amount such as -$5.00 or 1,50 € into its number and its currency. */
+/** Reads amounts as accountants write them, such as -$5.00, (5.00) or 1,50 €. */
 
 export interface Amount {
   readonly number: string;
@@ -17,4 +17,11 @@ export function splitAmount(text: string): Amount | undefined {
   const { sign = '', digits, currency } = (before.exec(text) ?? after.exec(text))?.groups ?? {};
   if (currency === undefined || !(codes.has(currency) || /\p{Sc}/u.test(currency))) return;
   return { number: `${sign}${digits}`, currency };
+}
+
+/** Writes (5.25) and 5.25- as -5.25. Without a fraction, a minus at the end may mean "no cents". */
+export function withLeadingMinus(text: string): string {
+  return text
+    .replace(/^([^\d(]*)\(([^()]+)\)(\D*)$/, '-$1$2$3')
+    .replace(/^(.*\d[.,]\d+)-(\D*)$/, '-$1$2');
 }

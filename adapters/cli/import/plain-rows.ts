@@ -39,7 +39,7 @@ interface DraftRow {
 const seenKeys = { maxBytes: 512 << 20, bytesEach: 64 };
 
 const textShape = new Shape({ type: 'string' });
-const noKey = 'each row needs a text or a number here, as its key. Delete a row of sums';
+const noKey = 'each row needs a text or a number here, as its key. Delete a row of sums or units';
 /** Excel saves 123456789012 as it shows it, as 1.23457E+11. */
 const rounded = /^ *-?\d([.,]\d+)?E\+\d+ *$/;
 const quotesRemedy = `If ${emptyQuotes} means no value, give --null '${emptyQuotes}'`;

@@ -3,7 +3,7 @@
  * 12,5 in any column. A value that nothing settles is refused.
  */
 import { InputError } from '../input.js';
-import { splitAmount } from './currencies.js';
+import { splitAmount, withLeadingMinus } from './currencies.js';
 import { lookAheadText } from './look-ahead.js';
 import type { Position } from './position.js';
 import { describeLine } from './position.js';
@@ -75,8 +75,9 @@ export class Spellings {
     if (/\d\s?%$/.test(cell)) {
       refuse(cell, 'is a percentage, and 19% may be stored as 19 or 0.19: write it without %');
     }
-    const amount = splitAmount(cell);
-    if (amount === undefined) return mark === undefined ? cell : this.withPoint(cell, cell, mark);
+    const signed = withLeadingMinus(cell);
+    const amount = splitAmount(signed);
+    if (amount === undefined) return mark === undefined ? cell : this.withPoint(cell, signed, mark);
     this.checkCurrency(cell, amount.currency, column);
     // An amount is formatted for people, so 1.234 € may be 1234 also in a file with commas.
     return this.withPoint(cell, amount.number, this.flags.decimal ?? 'unknown');

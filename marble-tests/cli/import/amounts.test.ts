@@ -33,11 +33,25 @@ it.each([
   expect(await read(JSON.stringify({ id: 1, fee }))).toEqual([amount]);
 });
 
-it.each(['12 KGM', '$5 €', '-$-5', '$', '5 k€', '$NaN'])('refuses %s', async (fee) => {
-  expect(await read(csvOf('fee', fee))).toEqual([
-    expect.stringContaining(`"${fee}" is not a number`),
-  ]);
+it.each([
+  ['(5.25)', -5.25],
+  ['($1,234.50)', -1234.5],
+  ['$ (5.00)', -5],
+  ['5,25-', -5.25],
+  ['5,25- EUR', -5.25],
+])('reads the negative number %s of an accountant', async (fee, amount) => {
+  expect(await read(csvOf('fee', fee))).toEqual([amount]);
 });
+
+// "12,-" is a price without cents, and "2-" a school grade.
+it.each(['12,-', '2-', '(-5)', '-5.25-', '5 (3)', '12 KGM', '$5 €', '-$-5', '$', '5 k€', '$NaN'])(
+  'refuses %s',
+  async (fee) => {
+    expect(await read(csvOf('fee', fee))).toEqual([
+      expect.stringContaining(`"${fee}" is not a number`),
+    ]);
+  },
+);
 
 it('refuses a column with two currencies before any row', async () => {
   expect(await read(csvOf('fee', '1 €', '2', '$3'))).toEqual([

@@ -87,6 +87,10 @@ it.each([
   );
 });
 
+it('names a row of units below the header', async () => {
+  expect((await read('id,fee\n,EUR\n1,2')).said).toMatch(/^line 2: .*a row of sums or units$/);
+});
+
 it('asks for the key of a record that has none', async () => {
   expect((await read(`${items},Dim sum,6,1`)).said).toContain('each row needs');
 });
