@@ -160,6 +160,13 @@ it.each<[string, Login]>([
   expect([runs, errors]).toEqual([2, []]);
 });
 
+it('ends the page of a marked ticket when that is deleted, since it may be the user', async () => {
+  const { node, shown } = await serve((node) => node.command.mark());
+  await expect.poll(() => shown).toEqual(['Ann']);
+  await node.command.take();
+  await expect.poll(() => shown).toEqual(['Ann', 'rxraft/unauthenticated']);
+});
+
 it.each(['take', 'mark'] as const)('keeps the page of a ticket after %s', async (redeem) => {
   const { node, shown, errors } = await serve(async (node) => {
     const name = await node.command[redeem]();
@@ -167,7 +174,6 @@ it.each(['take', 'mark'] as const)('keeps the page of a ticket after %s', async 
     return name;
   });
   await expect.poll(() => shown).toEqual(['Ann']);
-  await node.command.take();
   await node.command.upsert();
   await sleep(quietMs);
   expect([shown, errors]).toEqual([['Ann'], []]);

@@ -1,14 +1,18 @@
 /** Runs a command on the applied state of this node, and stores nothing. */
-import type { Key, StoredRecord } from '../../store/index.js';
-import { NotLoaded } from '../data/app-state.js';
-import { isIndexKey } from '../data/layout.js';
-import type { Reads } from '../data/reader.js';
+import type { Key, Range, StoredRecord } from '../../store/index.js';
+import { keyOf } from '../../store/index.js';
+import { decodeRecord } from '../data/app-state.js';
+import { Table } from '../data/database.js';
+import type { TableLayout } from '../data/layout.js';
+import { isIndexKey, textOfKey } from '../data/layout.js';
+import type { EntryFilter, Reads } from '../data/reader.js';
 import { runCommand } from '../leader/context.js';
 import { Draft } from '../leader/draft.js';
 import { PendingWrites } from '../leader/pending-writes.js';
 import type { Caller } from '../model/users.js';
 import { plainValues, reachable } from '../model/users.js';
 import { Statistics } from '../run/statistics.js';
+import { parseJson, strictJson } from '../wire/json.js';
 import type { SessionHost } from './session.js';
 
 export interface TriedCommand {
@@ -17,36 +21,122 @@ export interface TriedCommand {
   readonly input: Uint8Array;
 }
 
-type AnswerKind = 'value' | 'nothing' | 'error';
-
-export interface Trial {
-  readonly first: AnswerKind;
-  /** The answer to a repetition, which sees the writes of the first call. */
-  readonly second: AnswerKind;
-  readonly isSingleUse: boolean;
-  readonly reads: Reads;
-  /** The keys of the records that it reads, except those that it uses up, such as a ticket. */
-  readonly records: readonly Key[];
+export interface Answer {
+  readonly kind: 'value' | 'nothing' | 'error';
+  readonly value?: unknown;
+  /** The records that the call has read, as it leaves them. Undefined: there is none. */
+  readonly records: ReadonlyMap<Key, unknown>;
 }
 
-/** Also notes the records that a write reads, as `patch` does. */
+export interface RecordChange {
+  readonly key: Key;
+  readonly before: unknown;
+  readonly after: unknown;
+}
+
+type Host = Pick<SessionHost, 'runtime' | 'scheduler'>;
+
+/** Also notes the records that it lists, and those that a write reads, as `patch` does. */
 class TrialDraft extends Draft {
+  declare now: number;
+
   override peek(key: Key): StoredRecord | null {
     this.keys.push(key);
     return super.peek(key);
   }
+
+  override list(
+    range: Range,
+    isReversed: boolean,
+    limit: number,
+    filter?: EntryFilter,
+  ): StoredRecord[] {
+    const records = super.list(range, isReversed, limit, filter);
+    for (const record of records) if (isOfTable(keyOf(record))) this.keys.push(keyOf(record));
+    return records;
+  }
 }
 
-/** Null: the command has to wait for a migration, a new index or the data. */
-export function tryCommand(
-  { runtime, scheduler }: Pick<SessionHost, 'runtime' | 'scheduler'>,
-  { caller, name, input }: TriedCommand,
-): Trial | null {
-  const { app, state, limits, runLimit } = runtime;
-  const reporting = { statistics: new Statistics(app, state.now), runLimit, clock: scheduler };
-  const draft = new TrialDraft(state, new PendingWrites(), state.now(), Infinity, reporting);
-  let isLoaded = true;
-  const answer = (): AnswerKind => {
+/** Each call sees the writes of the earlier ones, until `reset`. */
+export class Trial {
+  private readonly draft: TrialDraft;
+  /** A call was stopped by force, which may have left the draft torn. */
+  private isStopped = false;
+
+  private constructor(
+    private readonly host: Host,
+    private readonly command: TriedCommand,
+  ) {
+    const { app, state, runLimit } = host.runtime;
+    const statistics = new Statistics(app, state.now);
+    const reporting = { statistics, runLimit, clock: host.scheduler };
+    this.draft = new TrialDraft(state, new PendingWrites(), state.now(), Infinity, reporting);
+  }
+
+  /** Null: the command has to wait for a migration, a new index or the data. */
+  static run<T>(host: Host, command: TriedCommand, work: (trial: Trial) => T): T | null {
+    const trial = new Trial(host, command);
+    const result = host.runtime.state.tryRead(() => work(trial)) ?? null;
+    trial.draft.isClosed = true;
+    return trial.draft.awaited === null ? result : null;
+  }
+
+  get reads(): Reads {
+    return { keys: this.draft.keys, ranges: this.draft.ranges };
+  }
+
+  /** What the calls have changed in the app's tables. */
+  get changes(): RecordChange[] {
+    return this.draft
+      .changesAfter(0)
+      .filter(({ key }) => isOfTable(key))
+      .map(({ key, before, after }) => ({
+        key,
+        before: decodeRecord(before),
+        after: decodeRecord(after),
+      }));
+  }
+
+  call(now: number): Answer {
+    const { draft } = this;
+    const { length } = draft.keys;
+    draft.now = now;
+    let answer: Omit<Answer, 'records'> = { kind: 'error' };
+    const { runLimit } = this.host.runtime;
+    const run = (): void => void (answer = this.answer());
+    this.isStopped ||= runLimit.watch(`command ${this.command.name}`, run) !== null;
+    const keys = draft.keys.slice(length).filter(isOfTable);
+    return { ...answer, records: new Map(keys.map((key) => [key, this.get(key)])) };
+  }
+
+  get(key: Key): unknown {
+    return decodeRecord(this.draft.current(key));
+  }
+
+  /** Writes or deletes a record, without a schema, a unique index, a cascade or a trigger. */
+  put(key: Key, record: unknown): void {
+    const layout = this.draft.state.tables.get(key.slice(0, key.indexOf('/'))) as TableLayout;
+    if (this.isStopped) return;
+    const table = new Table(this.draft, {
+      ...layout,
+      schema: null,
+      indexes: layout.indexes.map((index) => ({ ...index, isUnique: false })),
+      beforeDelete: undefined,
+      skipsTriggers: true,
+    });
+    const id = textOfKey(key.slice(layout.prefix.length));
+    if (record === undefined) table.delete(id);
+    else table.set(id, record);
+  }
+
+  reset(): void {
+    if (!this.isStopped) this.draft.undo();
+  }
+
+  private answer(): Omit<Answer, 'records'> {
+    const { draft } = this;
+    const { caller, name, input } = this.command;
+    const { app, limits, runLimit } = this.host.runtime;
     try {
       const call = {
         user: plainValues.decode(caller.encodedUser),
@@ -55,25 +145,15 @@ export function tryCommand(
       const code = (): unknown =>
         runCommand(app, draft, reachable(app, 'command', name, caller), call);
       const run = (): unknown => draft.run('a command', limits.recordsRead, code);
-      return runLimit.run(`command ${name}`, draft, scheduler, run) ? 'value' : 'nothing';
-    } catch (error) {
-      isLoaded &&= !(error instanceof NotLoaded);
-      return 'error';
+      const value = runLimit.run(`command ${name}`, draft, this.host.scheduler, run);
+      const json = value ? strictJson(value, 'the result') : undefined;
+      return json === undefined ? { kind: 'nothing' } : { kind: 'value', value: parseJson(json) };
+    } catch {
+      return { kind: 'error' };
     }
-  };
-  let [first, second] = ['error', 'error'] as [AnswerKind, AnswerKind];
-  runLimit.watch(`command ${name}`, () => {
-    first = answer();
-    second = answer();
-  });
-  draft.isClosed = true;
-  if (!isLoaded || draft.awaited !== null) return null;
-  const isSingleUse = first === 'value' && second !== 'value';
-  const usedUp = new Set(
-    draft.writes.filter(({ fields }) => isSingleUse || fields === null).map(({ key }) => key),
-  );
-  const records = draft.keys.filter(
-    (key) => !usedUp.has(key) && !isIndexKey(key) && !key.startsWith('$'),
-  );
-  return { first, second, isSingleUse, reads: { keys: draft.keys, ranges: draft.ranges }, records };
+  }
+}
+
+function isOfTable(key: Key): boolean {
+  return !isIndexKey(key) && !key.startsWith('$');
 }

@@ -1,8 +1,7 @@
 /**
  * Lets a login follow its commands. The leader does not say what a command has read, so this node
  * tries it. `authenticate` runs again when a record of the command is deleted, or when the command
- * would give another kind of answer. Other changes do not count, because two pages that touch one
- * session would cause each other's runs.
+ * would give another answer, as login-answers.ts decides.
  */
 import type { Observable } from 'rxjs';
 import {
@@ -21,8 +20,10 @@ import {
 import { errorMessage } from '../../errors.js';
 import { readTables } from '../data/read.js';
 import { AppError, codes } from '../wire/errors.js';
-import type { Trial, TriedCommand } from './command-trial.js';
-import { tryCommand } from './command-trial.js';
+import type { TriedCommand } from './command-trial.js';
+import { Trial } from './command-trial.js';
+import type { Expectation } from './login-answers.js';
+import { expectationOf, recordsIfSame } from './login-answers.js';
 import type { LoginRun } from './login-run.js';
 import type { Sessions } from './sessions.js';
 
@@ -49,37 +50,42 @@ async function followFirstTrial(
   sessions: Sessions,
   run: LoginRun,
   command: TriedCommand,
-): Promise<Trial> {
+): Promise<Expectation> {
   const { node, runtime, logins } = sessions;
   await readTables(node, runtime.state, noop).catch((error: unknown) => {
     throw new AppError(codes.unavailable, errorMessage(error));
   });
-  let trial = tryCommand(sessions, command);
-  while (trial === null) {
+  const expect = (): Expectation | null =>
+    Trial.run(sessions, command, (trial) => expectationOf(trial, runtime.state.now()));
+  let expected = expect();
+  while (expected === null) {
     if (run.watching.closed) throw new AppError(codes.unavailable, 'the data is not ready');
     await firstValueFrom(timer(retrialMs, sessions.scheduler));
-    trial = tryCommand(sessions, command);
+    expected = expect();
   }
-  run.follow(logins.deletionsOf(trial.records), false);
-  return trial;
+  run.follow(logins.deletionsOf(expected.records), false);
+  return expected;
 }
 
 function otherAnswer(
   sessions: Sessions,
   command: TriedCommand,
-  { second: expected, isSingleUse }: Trial,
+  expected: Expectation,
 ): Observable<void> {
-  const { logins, scheduler } = sessions;
+  const { logins, scheduler, runtime } = sessions;
   const hasEnded$ = defer(() => {
-    const trial = tryCommand(sessions, command);
-    if (trial?.first !== expected) return of(true);
-    const due$ = logins.changesOf(trial.reads).pipe(
+    const { records, reads } =
+      Trial.run(sessions, command, (trial) => ({
+        records: recordsIfSame(trial, expected, runtime.state.now()),
+        reads: trial.reads,
+      })) ?? {};
+    if (!records || !reads) return of(true);
+    const due$ = logins.changesOf(reads).pipe(
       take(1),
       switchMap(() => timer(retrialMs, scheduler)),
       switchMap(() => sessions.mayTry$),
     );
-    // A ticket that is marked as used may be deleted later.
-    const deleted$ = logins.deletionsOf(isSingleUse ? [] : trial.records).pipe(map(() => true));
+    const deleted$ = logins.deletionsOf(records).pipe(map(() => true));
     return merge(deleted$, due$.pipe(map(() => false))).pipe(take(1));
   });
   return hasEnded$.pipe(repeat(), filter(Boolean), map(noop));
