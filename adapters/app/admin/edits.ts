@@ -46,6 +46,8 @@ export interface EditOptions {
   readonly skipsExisting?: boolean | undefined;
   /** Stores fields that the schema does not know. Default: only those that are stored already. */
   readonly keepsUnknown?: boolean | undefined;
+  /** For an import with all triggers: the line is from an export, whose totals include it. */
+  readonly isTriggered?: boolean | undefined;
 }
 
 export type Edit<Record> = EditOptions & {

@@ -45,6 +45,7 @@ export type Outcome = 'done' | 'equal' | 'different';
 interface Line {
   readonly table: string;
   readonly key: string;
+  readonly isTriggered?: boolean | undefined;
 }
 
 /**
@@ -92,7 +93,7 @@ export class ImportPart {
     const filled = others.find(({ table }) => table !== line.table && this.isFilled(table));
     const refusal =
       this.refusePass(line) ??
-      (filled && doublingOf(line.table, filled.table)) ??
+      (filled && doublingOf(line, filled.table)) ??
       this.refuseImported(line, others, length);
     if (refusal !== undefined) {
       draft.undo(length);
@@ -137,14 +138,14 @@ export class ImportPart {
     others: readonly { readonly table: string; readonly key: Key }[],
     kept: number,
   ): AppError | undefined {
-    if (this.mode !== 'writes') return undefined;
+    if (this.mode !== 'writes' && !line.isTriggered) return undefined;
     for (const { table, key } of others) {
       const fill = this.draft.current(fillKeys + table);
       if (fill === null) continue;
       const { before } = this.draft.changesAfter(kept).find((each) => each.key === key) ?? {};
       const revision = before ? appliedAt(before) : 0;
       if (revision > (decodeRecord(fill) as number) && revision <= appliedAt(fill)) {
-        return doublingOf(line.table, table);
+        return doublingOf(line, table);
       }
     }
     return undefined;
@@ -196,12 +197,13 @@ function appliedAt(stored: StoredRecord): number {
   return revisionOf(stored) || Infinity;
 }
 
-function doublingOf(table: string, other: string): AppError {
+function doublingOf({ table, isTriggered }: Line, other: string): AppError {
+  const remedy = isTriggered ? 'remove "triggered" from the lines' : 'use --triggers all';
   return new AppError(
     adminCodes.doubling,
     `its triggers would change ${other}, which an import has filled, so a total could count the ` +
       `record twice. If those records of ${other} include ${table}, import the rest with ` +
       '--triggers none. If the triggers must change them, as orders reduce an opening stock, ' +
-      'use --triggers all',
+      remedy,
   );
 }

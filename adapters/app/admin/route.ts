@@ -25,7 +25,13 @@ const place = { table: v.string(), key: v.string() };
 const flag = v.optional(v.boolean());
 const target = { ...place, ifRevision: v.optional(count), keepsUnknown: flag };
 export const edit = v.variant('type', [
-  v.strictObject({ type: v.literal('set'), ...target, record: v.string(), skipsExisting: flag }),
+  v.strictObject({
+    type: v.literal('set'),
+    ...target,
+    record: v.string(),
+    skipsExisting: flag,
+    isTriggered: flag,
+  }),
   v.strictObject({ type: v.picklist(['delete', 'retry', 'cancel']), ...target }),
   v.strictObject({
     type: v.literal('skip'),

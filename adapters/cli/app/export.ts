@@ -12,7 +12,7 @@ import { SecretFilter } from '../secret-tables.js';
 import type { SelectionFlags } from '../selection.js';
 import { prefixesOf, selectionOf } from '../selection.js';
 import type { RecordReader } from './reader.js';
-import { faultLine, lineOf, recordCount } from './text.js';
+import { faultLine, lineOf, recordCount, triggeredLineOf } from './text.js';
 
 const maxNamedFaults = 20;
 
@@ -24,12 +24,13 @@ export async function exportRecords(
   const { selection, file } = await selectionOf(words, flags, (word) => isTable(records, word));
   await requireOutside(file, flags.from);
   const secrets = await SecretFilter.of(prefixesOf(selection), flags, () => records.secretTables());
+  const watched = new Set(await records.tablesWithTriggers());
   const seen = { done: 0, total: 0, revision: 0, faults: 0 };
   const named: string[] = [];
   async function* pieces(): AsyncGenerator<string> {
     for await (const { rows: all, total, revision } of records.export(selection)) {
       const rows = all.filter(({ table }) => secrets.allows(table));
-      yield rows.map(lineOf).join('');
+      yield rows.map((row) => (watched.has(row.table) ? triggeredLineOf : lineOf)(row)).join('');
       const bad = rows.filter(({ fault }) => fault !== null);
       named.push(...bad.slice(0, maxNamedFaults - named.length).map(faultLine));
       seen.faults += bad.length;

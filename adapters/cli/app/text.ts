@@ -86,6 +86,11 @@ export function lineOf(row: LineFields): string {
   return `{${fieldsOf(row)}}\n`;
 }
 
+/** For a table with triggers, whose results in the export include the record already. */
+export function triggeredLineOf(row: LineFields): string {
+  return `{${fieldsOf(row)},"triggered":true}\n`;
+}
+
 export function deletedLineOf(row: LineFields, revision: number): string {
   return `{${fieldsOf(row)},"deletedAt":${revision}}\n`;
 }

@@ -11,6 +11,8 @@ import type { Position } from './position.js';
 export interface ExportedRecord extends KeyedRecord {
   /** The last migration that the record has passed. */
   readonly migrated?: string | undefined;
+  /** Where the record comes from, the triggers of its table have run for it. */
+  readonly triggered?: boolean | null | undefined;
 }
 
 const form =
@@ -24,6 +26,7 @@ const lineSchema = v.strictObject(
     record: v.unknown(),
     // jq writes null for a field that is missing.
     migrated: v.nullish(text),
+    triggered: v.nullish(v.boolean('give true or false')),
     // `export --deleted` writes it.
     deletedAt: v.optional(v.number(form)),
   },
@@ -57,8 +60,8 @@ function exportedOf(line: string, given: string | undefined): ExportedRecord {
   if (table !== (output.table ?? table)) {
     throw new InputError(`its "table" is not ${table}: change it, or use rxraft import FILE`);
   }
-  const { key, record, migrated, deletedAt } = output;
-  return { table, key, record: fromTagged(record), migrated: migrated ?? undefined, deletedAt };
+  const { record, migrated } = output;
+  return { ...output, table, record: fromTagged(record), migrated: migrated ?? undefined };
 }
 
 function jsonOf(line: string): unknown {

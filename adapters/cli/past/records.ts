@@ -11,6 +11,7 @@ import { decodeRecord } from '../../app/data/app-state.js';
 import type { MigrationProgress } from '../../app/data/indexes.js';
 import { keyOfText, ownKeys, textOfKey, timersTable } from '../../app/data/layout.js';
 import { withTimers } from '../../app/data/secrets.js';
+import { decodeTriggers } from '../../app/data/triggers.js';
 import { AppError } from '../../app/wire/errors.js';
 import { withPast } from '../../archive/index.js';
 import { errorMessage } from '../../errors.js';
@@ -90,6 +91,10 @@ export class PastRecords implements RecordReader {
 
   async secretTables(): Promise<string[]> {
     return [...secretTablesIn(this.keys, this.names()), ...(await this.laterSecrets())];
+  }
+
+  async tablesWithTriggers(): Promise<string[]> {
+    return decodeTriggers(this.keys.get(ownKeys.triggers)).map(({ table }) => table);
   }
 
   private async firstRows(range: Range, options: ListOptions): Promise<Row[]> {

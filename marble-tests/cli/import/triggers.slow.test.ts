@@ -1,12 +1,15 @@
 /** Imports whose file has tables that triggers write, too. */
+import { readFileSync } from 'node:fs';
 import { Readable } from 'node:stream';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { defineApp, table } from '../../../adapters/app/index.js';
 import { startApp } from '../../../adapters/app/node.js';
 import { AdminClient } from '../../../adapters/cli/app/admin-client.js';
+import { exportRecords } from '../../../adapters/cli/app/export.js';
 import type { ImportOptions } from '../../../adapters/cli/app/import.js';
 import { RecordImport } from '../../../adapters/cli/app/import.js';
+import { liveRecords } from '../../../adapters/cli/app/reader.js';
 import { newFolder } from '../../app/served.js';
 import { freeAddresses } from '../../free-addresses.js';
 
@@ -49,7 +52,13 @@ async function start() {
     );
     return [...job.sender.report(await client.ask({ type: 'tables' })), end].join('\n');
   };
-  return { node, load, total: () => node.read((db) => db.totals.get('all')) };
+  const save = async (tables: string[]) => {
+    const file = `${newFolder()}/export.jsonl`;
+    const flags = { nodes: [listen], timeout: 30, tables };
+    await exportRecords(liveRecords(flags), [file, undefined], flags);
+    return readFileSync(file, 'utf8');
+  };
+  return { node, load, save, total: () => node.read((db) => db.totals.get('all')) };
 }
 
 it.each([0, 600])('stops before it doubles a total, %i lines later, and again', async (gap) => {
@@ -91,6 +100,58 @@ it.each([0, 600])('adds each order once with --missing --triggers all, after %i'
     expect(printed).toMatch(new RegExp(`^Imported ${count} records`, 'm'));
     expect(await total()).toBe(13);
   }
+});
+
+describe('an export with --triggers all', () => {
+  const all = { triggers: 'all' } as const;
+  const wallets = Array.from({ length: 600 }, (_, at) => `wallets/${at}=1 `).join('');
+
+  async function exported(...files: string[][]) {
+    const { load, save } = await start();
+    await load(`orders/a=100 orders/b=200 accounts/a.b=700 ${wallets}`, all);
+    return Promise.all(files.map(save));
+  }
+
+  it.each([
+    [[['totals', 'orders']]],
+    [[['totals', 'wallets', 'orders']]],
+    [[['totals'], ['orders']]],
+  ])('stops before it doubles a total, in the files %j', async (tables) => {
+    const files = await exported(...tables);
+    const { load, total } = await start();
+    const last = files.pop() ?? '';
+    for (const file of files) await load(file, all);
+    for (const options of [all, all, { ...all, isMissingOnly: true }]) {
+      expect(await load(last, options)).toMatch(/FAILS line \d+: orders\/a: .* --triggers none/);
+      expect(await total()).toBe(300);
+    }
+    expect(await load(last, { triggers: 'none' })).not.toContain('FAILS');
+    expect(await total()).toBe(300);
+  });
+
+  it('stops before it doubles a total in the table that the trigger watches', async () => {
+    const [file = ''] = await exported(['accounts']);
+    const { node, load } = await start();
+    expect(await load(file, all)).toMatch(/^FAILS line 2: .* change accounts, /);
+    expect(await node.read((db) => db.accounts.get('a'))).toBe(700);
+  });
+
+  it('counts its records if it lacks the totals, or if they follow', async () => {
+    for (const file of await exported(['orders'], ['orders', 'totals'])) {
+      const { load, total } = await start();
+      expect(await load(file, all)).not.toContain('FAILS');
+      expect(await total()).toBe(300);
+    }
+  });
+
+  it('adds to an imported opening value without the mark, as the stop says', async () => {
+    const [file = ''] = await exported(['orders']);
+    const { load, total } = await start();
+    await load('totals/all=10');
+    expect(await load(file, all)).toContain('remove "triggered" from the lines');
+    await load(file.replaceAll(',"triggered":true', ''), all);
+    expect(await total()).toBe(310);
+  });
 });
 
 it('still stops at the refusal of a schema with --triggers all', async () => {
