@@ -44,7 +44,8 @@ export function withPoint(text: string, mark: DecimalMark): string | undefined {
 }
 
 export function numberOf(text: string): number {
-  if (/^(-?\d{1,15}|NaN|-?Infinity)$/.test(text)) return Number(text);
+  // A double keeps any 15 digits.
+  if (text.length <= 15 && /^(-?\d+(\.\d+)?|NaN|-?Infinity)$/.test(text)) return Number(text);
   const [, mantissa, exponent] = plainNumber.exec(text) ?? [];
   if (mantissa === undefined) {
     refuse(text, 'is not a number: write it as -1234.5');

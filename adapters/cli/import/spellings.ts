@@ -35,6 +35,8 @@ interface DateEvidence extends Evidence {
   hasYearLast?: true;
 }
 
+/** Unlike 1.234, these have one reading. */
+const plainFraction = { '.': /^-?\d+\.(\d\d?|\d{4,})$/, ',': /^-?\d+,(\d\d?|\d{4,})$/ };
 const orderHint = 'give --dates day-first or --dates month-first';
 const centuryHint = 'give the first of its 100 years, as in --years-from 1950 for 1950 to 2049';
 const monthBeforeYear = /^((0?[1-9]|1[0-2]) \d+|\d+ (0?[1-9]|1[0-2])) \d\d$/;
@@ -70,8 +72,8 @@ export class Spellings {
   /** Writes an amount, or the number of a CSV cell, as JSON does. Any other text stays as it is. */
   bareNumberOf(cell: string, column: Shape, mark: CellMark | undefined): string {
     if (/^-?\d+$/.test(cell)) return cell;
-    const { proofs } = this.mark;
-    if (proofs[0] && !proofs[1] && /^-?\d+\.\d\d?$/.test(cell)) return cell;
+    const known = mark && this.knownMark;
+    if (known && plainFraction[known].test(cell)) return cell.replace(',', '.');
     if (/\d\s?%$/.test(cell)) {
       refuse(cell, 'is a percentage, and 19% may be stored as 19 or 0.19: write it without %');
     }
@@ -81,6 +83,13 @@ export class Spellings {
     this.checkCurrency(cell, amount.currency, column);
     // An amount is formatted for people, so 1.234 € may be 1234 also in a file with commas.
     return this.withPoint(cell, amount.number, this.flags.decimal ?? 'unknown');
+  }
+
+  /** Undefined: the file has shown no decimal mark so far, or both. */
+  private get knownMark(): DecimalMark | undefined {
+    const [point, comma] = this.mark.proofs;
+    if (point === undefined && comma === undefined) return this.flags.decimal;
+    return comma === undefined ? '.' : point === undefined ? ',' : undefined;
   }
 
   private checkCurrency(cell: string, currency: string, column: Shape): void {
