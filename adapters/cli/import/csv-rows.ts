@@ -77,34 +77,41 @@ const sepLine = /^sep=[,;\t|]([\r\n]|$)/;
  */
 export function dialectOf(head: string, flags: RowFlags): Dialect {
   const text = head.replace(sepLine, '');
+  // Most files begin with their header, and trying 100 rows with each delimiter takes 20 ms.
+  const found = findDialect(text, flags, 1) ?? findDialect(text, flags, maxFirstRows);
+  if (found !== undefined) return found;
+  return { ...flags, delimiter: /[,;\t|]/.exec(head)?.[0] ?? ',', isSpaced: false, titleRows: 0 };
+}
+
+function findDialect(text: string, flags: RowFlags, rowCount: number): Dialect | undefined {
   const trials = [',', ';', '\t', '|'].map((delimiter) => ({
     delimiter,
-    rows: firstRows(text, [`${delimiter} `, delimiter]),
+    rows: firstRows(text, [`${delimiter} `, delimiter], rowCount),
   }));
-  for (let at = 0; at < maxFirstRows; at += 1) {
+  for (let at = 0; at < rowCount; at += 1) {
     for (const spell of [String, foldCase]) {
       for (const { delimiter, rows } of trials) {
         const names = rows[at] ?? [];
         if (!names.some((name) => spell(name.trim()) === spell(flags.key))) continue;
-        const spaced = firstRows(text, [`${delimiter} `])[at];
+        const spaced = firstRows(text, [`${delimiter} `], at + 1)[at];
         const isSpaced = names.length > 1 && spaced?.length === names.length;
         const titleRows = countTitles(rows.slice(0, at), names.length);
         return { ...flags, delimiter, isSpaced, titleRows };
       }
     }
   }
-  return { ...flags, delimiter: /[,;\t|]/.exec(head)?.[0] ?? ',', isSpaced: false, titleRows: 0 };
+  return undefined;
 }
 
 /** The cells that are not blank, of each row before the first invalid one. */
-function firstRows(text: string, delimiter: string[]): string[][] {
+function firstRows(text: string, delimiter: string[], count: number): string[][] {
   const rows: string[][] = [];
   const keep = (record: string[]): string[] => {
     rows.push(record.filter((cell) => !blank.test(cell)));
     return record;
   };
   try {
-    parse(text, { ...common, delimiter, to: maxFirstRows, on_record: keep });
+    parse(text, { ...common, delimiter, to: count, on_record: keep });
   } catch {
     // With the right delimiter, `csvRows` reports the fault.
   }
