@@ -35,7 +35,9 @@ const club = app({
     db.members.set('ann', { role: 'admin', code: 'one' });
     for (const token of ['one', 'two']) db.tickets.set(`of ${token}`, { token, isUsed: false });
   }),
-  edit: command.internal(Member.partial(), ({ db }, changes) => db.members.patch('ann', changes)),
+  edit: command.internal(z.record(z.string(), z.string()), ({ db }, changes) =>
+    db.members.patch('ann', changes),
+  ),
   remove: command.internal(({ db }) => db.members.delete('ann')),
 
   check: command.internal(Token, ({ db }) => ({ role: db.members.get('ann')?.role })),

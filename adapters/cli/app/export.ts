@@ -24,7 +24,8 @@ export async function exportRecords(
   const { selection, file } = await selectionOf(words, flags, (word) => isTable(records, word));
   await requireOutside(file, flags.from);
   const secrets = await SecretFilter.of(prefixesOf(selection), flags, () => records.secretTables());
-  const watched = new Set(await records.tablesWithTriggers());
+  const hasOneTable = prefixesOf(selection).length === 1 && prefixesOf(selection)[0]?.includes('/');
+  const watched = new Set(hasOneTable ? [] : await records.tablesWithTriggers());
   const seen = { done: 0, total: 0, revision: 0, faults: 0 };
   const named: string[] = [];
   async function* pieces(): AsyncGenerator<string> {

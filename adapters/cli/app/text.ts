@@ -86,7 +86,7 @@ export function lineOf(row: LineFields): string {
   return `{${fieldsOf(row)}}\n`;
 }
 
-/** For a table with triggers, whose results in the export include the record already. */
+/** For a table with triggers in an export of several tables, whose totals include the record. */
 export function triggeredLineOf(row: LineFields): string {
   return `{${fieldsOf(row)},"triggered":true}\n`;
 }

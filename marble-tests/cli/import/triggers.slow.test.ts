@@ -115,7 +115,7 @@ describe('an export with --triggers all', () => {
   it.each([
     [[['totals', 'orders']]],
     [[['totals', 'wallets', 'orders']]],
-    [[['totals'], ['orders']]],
+    [[['totals'], ['wallets', 'orders']]],
   ])('stops before it doubles a total, in the files %j', async (tables) => {
     const files = await exported(...tables);
     const { load, total } = await start();
@@ -130,7 +130,7 @@ describe('an export with --triggers all', () => {
   });
 
   it('stops before it doubles a total in the table that the trigger watches', async () => {
-    const [file = ''] = await exported(['accounts']);
+    const [file = ''] = await exported(['accounts', 'totals']);
     const { node, load } = await start();
     expect(await load(file, all)).toMatch(/^FAILS line 2: .* change accounts, /);
     expect(await node.read((db) => db.accounts.get('a'))).toBe(700);
@@ -145,7 +145,7 @@ describe('an export with --triggers all', () => {
   });
 
   it('adds to an imported opening value without the mark, as the stop says', async () => {
-    const [file = ''] = await exported(['orders']);
+    const [file = ''] = await exported(['orders', 'users']);
     const { load, total } = await start();
     await load('totals/all=10');
     expect(await load(file, all)).toContain('remove "triggered" from the lines');
