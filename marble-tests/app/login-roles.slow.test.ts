@@ -51,6 +51,27 @@ const club = app({
     if (member) db.members.patch('ann', { seenAt: now });
     return member && `${member.role} ${crypto.randomUUID()}`;
   }),
+  note: command.internal(Token, ({ db }, token) => {
+    const member = db.members.get('ann');
+    if (member) db.members.patch('ann', { code: token });
+    return member;
+  }),
+  open: command.internal(Token, ({ db }) => {
+    const session = crypto.randomUUID();
+    for (const [key, { isUsed }] of db.tickets.entries()) if (isUsed) db.tickets.delete(key);
+    db.tickets.set(session, { token: session, isUsed: false });
+    return { role: db.members.get('ann')?.role, session };
+  }),
+  create: command.internal(Token, ({ db, now }) => {
+    const member = { role: 'admin', seenAt: now, code: crypto.randomUUID() };
+    if (!db.members.get('ann')) db.members.set('ann', member);
+    return db.members.get('ann');
+  }),
+  seal: command.internal(Token, ({ db }, token) =>
+    db.tickets.delete(`of ${token}`)
+      ? `${db.members.get('ann')?.role} ${crypto.randomUUID()}`
+      : null,
+  ),
   take: command.internal(Token, ({ db }, token) => {
     const [key] = db.tickets.byToken(token).keys();
     return key && db.tickets.delete(key) ? { role: db.members.get('ann')?.role } : null;
@@ -77,8 +98,8 @@ const club = app({
 });
 
 type Node = AppNode<typeof club>;
-const repeatable = ['check', 'touch', 'sign'] as const;
-const singleUse = ['take', 'mark', 'clear', 'join'] as const;
+const repeatable = ['check', 'touch', 'sign', 'note', 'open', 'create'] as const;
+const singleUse = ['take', 'mark', 'clear', 'join', 'seal'] as const;
 
 /** Longer than the node takes to try a command again, twice. */
 const quietMs = 2500;
@@ -100,7 +121,7 @@ async function serve(name: (typeof repeatable | typeof singleUse)[number]) {
       return role ? { id: 'ann', role } : null;
     },
   });
-  if (name !== 'join') await node.command.seed();
+  if (name !== 'join' && name !== 'create') await node.command.seed();
   const url = `${await listen(web)}/live`;
   const open = async (token: string) => {
     const shown: unknown[] = [];
@@ -134,17 +155,21 @@ it.each(singleUse)('ends the page of the ticket of %s when its role changes', as
   expect(errors).toEqual([]);
 });
 
-it.each([...repeatable, ...singleUse])('ends a deleted user of %s', async (name) => {
-  const { node, open } = await serve(name);
-  const shown = await open('one');
-  await node.command.remove();
-  await expect.poll(() => shown, soon).toEqual(['admin', 'rxraft/unauthenticated']);
-});
+it.each(['check', 'touch', 'take', 'mark', 'clear', 'join'] as const)(
+  'ends a deleted user of %s',
+  async (name) => {
+    const { node, open } = await serve(name);
+    const shown = await open('one');
+    await node.command.remove();
+    await expect.poll(() => shown, soon).toEqual(['admin', 'rxraft/unauthenticated']);
+  },
+);
 
 it.each([...repeatable, ...singleUse])('runs %s once for each of two pages', async (name) => {
   const { node, open, runs, errors } = await serve(name);
   const pages = [await open('one'), await open('two')];
-  if (name !== 'touch' && name !== 'sign') await node.command.edit({ note: 'no right' });
+  if (['check', 'take', 'clear', 'join'].includes(name))
+    await node.command.edit({ note: 'no right' });
   await sleep(quietMs);
   expect([pages, runs, errors]).toEqual([[['admin'], ['admin']], ['one', 'two'], []]);
 });

@@ -31,8 +31,13 @@ const maxCreated = 8;
 export function expectationOf(trial: Trial, now: number): Expectation {
   const initial = trial.call(now);
   const { changes } = trial;
-  const repeated = [trial.call(now + 1), trial.call(now + 1 + stepMs)] as const;
-  const records = keptRecords(trial, initial, repeated[0]);
+  const second = trial.call(now + 1);
+  const records = keptRecords(trial, initial, second);
+  // The first call may store a random id or its time, so this answer has another first call.
+  trial.reset();
+  trial.call(now - stepMs);
+  trial.call(now + stepMs);
+  const repeated = [second, trial.call(now + 2 * stepMs)] as const;
   if (!isOther(repeated, initial)) return { repeated, records };
 
   // A new record may mark a ticket as used. If it is the user's instead, it must stay.
@@ -61,11 +66,14 @@ export function recordsIfSame(
   now: number,
 ): readonly Key[] | null {
   const answer = trial.call(now);
-  if (isOther(repeated, answer) || hidesChange(repeated, answer)) return null;
+  if (answer.kind !== repeated[0].kind || hidesChange(repeated, answer)) return null;
   const records = keptRecords(trial, answer);
+  // The answer may have a field that another page has set, and that this call has set again.
+  if (isOther(repeated, answer) && isOther(repeated, trial.call(now))) return null;
   if (first === undefined) return records;
   trial.reset();
-  return isOther(first.answers, callWithout(trial, first.spent, first.at)) ? null : records;
+  const unspent = callWithout(trial, first.spent, first.at);
+  return isOther(first.answers, unspent) || hidesChange(first.answers, unspent) ? null : records;
 }
 
 function keptRecords(trial: Trial, ...answers: Answer[]): Key[] {
