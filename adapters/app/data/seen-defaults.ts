@@ -4,15 +4,18 @@
  * those of the program. leader/trigger-defaults.ts refuses what would mix the two.
  */
 import { digestOf } from '../../replica/index.js';
+import type { JsonSchema } from '../model/json-schema.js';
 import { jsonSchemaOf } from '../model/json-schema.js';
+import type { Schema } from '../model/schema.js';
 import { plainValues } from '../model/users.js';
 import type { TableLayout } from './layout.js';
 
 /**
  * The digest of a default, or null for a field without one. `stored`: a write has stored a default
- * that the trigger had not seen, so each record may have that value.
+ * that the trigger had not seen, so each record may have that value. `unapplied`: the schema had a
+ * default under a release whose reads ignored it.
  */
-export type SeenDefault = number | null | 'stored';
+export type SeenDefault = number | null | 'stored' | 'unapplied';
 
 export type SeenFields = readonly (readonly [field: string, seen: SeenDefault])[];
 
@@ -26,6 +29,8 @@ export interface Comparison {
   /** Those of `changed` that are `stored`. */
   readonly stored: readonly string[];
 }
+
+export type SeenTables = readonly (readonly [table: string, fields: SeenFields])[];
 
 /** Those of one table in this program. */
 export class TableDefaults {
@@ -41,10 +46,10 @@ export class TableDefaults {
   /** `known`: the defaults that a trigger without `noted` has seen. */
   compare(
     noted: SeenFields | undefined,
-    known: ReadonlyMap<string, number> = this.digests,
+    known: ReadonlyMap<string, SeenDefault> = this.digests,
   ): Comparison {
     const { digests } = this;
-    this.declared ??= Object.keys(jsonSchemaOf(this.table.schema).properties ?? {});
+    this.declared ??= declaredFields(this.table.schema);
     // If the schema does not list its fields, each one may have existed before.
     const isListed = this.declared.length > 0;
     const fields = new Set([...this.declared, ...digests.keys()]);
@@ -58,4 +63,16 @@ export class TableDefaults {
     const stored = changed.filter((field) => seen.get(field) === 'stored');
     return { seen: [...seen], isNew: seen.size !== noted?.length, changed, stored };
   }
+}
+
+/** Empty: the schema does not list its fields, or it keeps further ones. */
+function declaredFields(schema: (Schema & { readonly shape?: object }) | null): string[] {
+  const partsOf = (part: JsonSchema): JsonSchema[] => [
+    part,
+    ...(part.anyOf ?? part.oneOf ?? part.allOf ?? []).flatMap(partsOf),
+  ];
+  const parts = partsOf(jsonSchemaOf(schema));
+  if (parts.some(({ additionalProperties }) => additionalProperties)) return [];
+  // Zod 3 has no JSON Schema.
+  return parts.flatMap(({ properties = schema?.shape ?? {} }) => Object.keys(properties));
 }

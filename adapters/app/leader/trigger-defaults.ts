@@ -1,5 +1,5 @@
 /** Keeps a trigger from reading another default than it has seen. See data/seen-defaults.ts. */
-import type { StoredRecord } from '../../store/index.js';
+import type { Key, StoredRecord } from '../../store/index.js';
 import { valueOf } from '../../store/index.js';
 import type { IndexLayout, TableLayout } from '../data/layout.js';
 import { guardMissingFields } from '../data/missing-fields.js';
@@ -30,7 +30,13 @@ export class DefaultsGuard implements ReadGuard {
   }
 
   onIndex(table: TableLayout, { fields }: IndexLayout): void {
-    const field = this.compare(table.name).changed.find((each) => fields.includes(each));
+    // An unchanged program has stored the default of its schema in each record that it has written.
+    const { seen, changed } = this.compare(table.name);
+    const [field] =
+      seen.find(
+        ([each, digest]) =>
+          digest !== 'unapplied' && changed.includes(each) && fields.includes(each),
+      ) ?? [];
     if (field === undefined) return;
     const entry = entryOf(this.draft, this.trigger);
     miss(this.draft, entry, refusalOf(this.draft, entry, table.name, field));
@@ -55,6 +61,7 @@ export function guardRow(
   key: string,
   row: unknown,
   value: Uint8Array | null,
+  isInsert = false,
 ): void {
   if (value === null) return;
   const { state } = draft;
@@ -62,7 +69,7 @@ export function guardRow(
   if (state.openMigration(layout) === undefined) guardMissingFields(layout, key, row);
   const { stored } = noteUse(draft, trigger, layout.name);
   const unstored = unstoredFields(state.triggers.disputedFields(trigger), value);
-  guardFields(draft, trigger, layout.name, row, [...stored, ...unstored]);
+  guardFields(draft, trigger, layout.name, row, isInsert ? unstored : [...stored, ...unstored]);
 }
 
 /**
@@ -71,15 +78,19 @@ export function guardRow(
  */
 export function noteStoredDefaults(
   draft: Draft,
-  table: string,
-  old: Uint8Array | null,
+  { name: table, prefix }: TableLayout,
+  id: Key,
+  replaced: StoredRecord | null,
   value: Uint8Array | null,
 ): void {
-  if (old === null || value === null) return;
-  const { tables, triggers } = draft.state;
+  if (value === null) return;
+  const { tables, triggers, store } = draft.state;
   for (const trigger of triggersIn(draft)) {
+    if (triggers.changedIn(trigger, table).length === 0) continue;
     const { seen, changed, stored } = triggers.compare(trigger, table);
-    if (changed.length === stored.length) continue;
+    // The command may have deleted the record before it set it again.
+    const earlier = replaced ?? store.keys.get(prefix + id);
+    const old = earlier && valueOf(earlier);
     const defaults = new Map(tables.get(table)?.defaults);
     const record = plainValues.decode(value);
     const fields = unstoredFields(changed, old).filter(
@@ -158,7 +169,9 @@ function guardFields(
 function refusalOf(draft: Draft, trigger: StoredTrigger, table: string, field: string): string {
   const { name } = trigger;
   const isStored = draft.state.triggers.compare(trigger, table).stored.includes(field);
-  const cause = isStored ? 'old records have been stored with it' : 'old records lack the field';
+  const cause = isStored
+    ? 'old records have been stored with it'
+    : 'old records may lack the field';
   return (
     `the default of ${table}.${field} has changed, ${cause}, and the trigger ${name} reads it: ` +
     `${isStored ? '' : 'restore the default, or '}correct the results of the trigger and run ` +

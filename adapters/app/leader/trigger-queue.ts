@@ -86,7 +86,7 @@ export class TriggerQueue {
     const old = record && valueOf(record);
     const store = (): void => {
       put();
-      noteStoredDefaults(draft, table.name, old, value);
+      noteStoredDefaults(draft, table, id, record, value);
     };
     const change = this.changeOf(table, id, old, value);
     const isSame = isSameRow(change.before, change.after);
@@ -171,7 +171,7 @@ export class TriggerQueue {
       // The guards and the trigger change the records in place.
       const own = trigger === firing.at(-1) ? change : (copyOf(change) as Firing['change']);
       guardRow(draft, entry, own.key, own.before, old);
-      guardRow(draft, entry, own.key, own.after, value);
+      guardRow(draft, entry, own.key, own.after, value, old === null);
       queue.push({ trigger, change: own, depth: this.depth + 1, deletion });
     }
   }

@@ -94,6 +94,23 @@ describe.each([
 
   if (name === 'a removed default') return;
 
+  it('refuses a default that a command has stored by a delete and a set', async () => {
+    const shop = await deployed({ byItem });
+    await shop.run(({ db }) => {
+      const order = db.orders.get('1000') as Order;
+      db.orders.delete('1000');
+      db.orders.set('1000', order);
+    });
+    expect(await shop.codeOf(removeItem(shop))).toBe(refused);
+  });
+
+  it('still takes new records after a write has stored the default', async () => {
+    const shop = await deployed({ byTag });
+    await rewrite(shop);
+    await shop.run(({ db }) => db.orders.set('new', { cents: 1, tag: 'b' }));
+    expect(await count(shop, 'b')).toBe(1);
+  });
+
   it.each([
     ['its own', { byTag }, cancel],
     ['another', { byItem }, removeItem],
@@ -134,6 +151,24 @@ describe('a field that is new in the schema', () => {
   const copy = trigger('loose', ({ db }, { key }) => {
     const order = db.orders.get('1000') as Order;
     db.orders.set(key, { ...order, cents: 1 });
+  });
+
+  it('may have a default in a union', async () => {
+    const union = (first: z.ZodObject) => z.union([first, z.object({ gift: z.string() })]);
+    const shop = await new Shop(version({ copy }, { schema: union(Order) })).fill(1);
+    await addItem(shop, 'a');
+    const schema = union(Order.extend({ note: z.string() }));
+    await shop.deploy(version({ copy }, { schema, defaults: { note: 'first' } }));
+    await addItem(shop, 'b');
+    expect(await shop.select((db) => db.orders.get('b'))).toEqual({ cents: 1, note: 'first' });
+  });
+
+  it('may have been read before if the schema kept unknown fields', async () => {
+    const schema = z.looseObject({ cents: z.number() });
+    const shop = await new Shop(version({ byItem }, { schema })).fill(1);
+    await addItem(shop);
+    await shop.deploy(version({ byItem }, { schema, defaults: { tag: 'b' } }));
+    expect(await shop.codeOf(removeItem(shop))).toBe(refused);
   });
 
   it('may have a default, which counts from then on', async () => {
