@@ -30,7 +30,7 @@ is written, and the error names its line, its value and the remedy.
   number    -1234.5, 1e3 or, in CSV, 1.234,5 and (5.25) for -5.25. Also $5.00 or
             1,50 EUR, with one currency per column; for integers, give --types
   bigint    a whole number of any size
-  boolean   true, t, yes, y, 1 and their opposites, in any case
+  boolean   true, t, yes, y, 1, WAHR, VRAI and their opposites, in any case
   date      2030-01-31, 31.01.2030 or 31 Jan 2030, with or without a time, or
             milliseconds of 12 or 13 digits. It keeps whole milliseconds.
             A day begins at midnight in UTC, or in --zone. A time that

@@ -90,7 +90,10 @@ export class ImportPart {
       return result;
     }
     const others = changes.filter(({ key }) => key !== own);
-    const filled = others.find(({ table }) => table !== line.table && this.isFilled(table));
+    // An export has all records of the line's own table, before or after the line.
+    const filled = others.find(({ table }) =>
+      table === line.table ? line.isTriggered : this.isFilled(table),
+    );
     const refusal =
       this.refusePass(line) ??
       (filled && doublingOf(line, filled.table)) ??
@@ -197,13 +200,12 @@ function appliedAt(stored: StoredRecord): number {
   return revisionOf(stored) || Infinity;
 }
 
-function doublingOf({ table, isTriggered }: Line, other: string): AppError {
-  const remedy = isTriggered ? 'remove "triggered" from the lines' : 'use --triggers all';
+function doublingOf({ table }: Line, other: string): AppError {
   return new AppError(
     adminCodes.doubling,
     `its triggers would change ${other}, which an import has filled, so a total could count the ` +
       `record twice. If those records of ${other} include ${table}, import the rest with ` +
       '--triggers none. If the triggers must change them, as orders reduce an opening stock, ' +
-      remedy,
+      'remove "triggered" from the lines that have it, and use --triggers all',
   );
 }

@@ -231,7 +231,7 @@ function cellsOf({ record, raw }: RawRow, header: Header, dialect: Dialect): Cel
   if (record.length > maxCells) throw new InputError(tooManyCells);
   if (record.length !== names.length) {
     const counts = `the header has ${names.length} cells, and this row ${record.length}`;
-    throw new InputError(`${counts}: correct it, and put cells with a delimiter in quotes`);
+    throw new InputError(`${counts}: put cells with a delimiter in quotes, or delete a note`);
   }
   const { null: nullText, spaces, isSpaced } = dialect;
   const padded: string[] = [];

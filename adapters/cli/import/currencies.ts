@@ -8,13 +8,17 @@ export interface Amount {
 
 const unit = String.raw`(?<currency>[A-Z]{0,3}\p{Sc}|[A-Z]{3})`;
 const digits = String.raw`(?<digits>[+−-]?[.,]?\d(?:[\d.,'’\s]*\d)?)`;
-const before = new RegExp(String.raw`^(?<sign>[+−-]?)${unit}\s?${digits}$`, 'u');
-const after = new RegExp(String.raw`^${digits}\s?${unit}$`, 'u');
+const before = new RegExp(String.raw`^(?<sign>[+−-]?)${unit}\s*${digits}$`, 'u');
+const after = new RegExp(String.raw`^${digits}\s*${unit}$`, 'u');
 const codes = new Set(Intl.supportedValuesOf('currency'));
 
 /** Undefined: the text has no currency, or no number beside it. */
 export function splitAmount(text: string): Amount | undefined {
-  const { sign = '', digits, currency } = (before.exec(text) ?? after.exec(text))?.groups ?? {};
+  // The accounting format writes zero as a dash, and 5,- has no cents.
+  const plain = text
+    .replace(/^([^\d-]*)-([^\d-]*)$/, (_, start: string, end: string) => `${start}0${end}`)
+    .replace(/(\d)[.,]-(?!\d)/, '$1');
+  const { sign = '', digits, currency } = (before.exec(plain) ?? after.exec(plain))?.groups ?? {};
   if (currency === undefined || !(codes.has(currency) || /\p{Sc}/u.test(currency))) return;
   return { number: `${sign}${digits}`, currency };
 }

@@ -95,8 +95,9 @@ export function bigintOf(text: string): bigint {
 }
 
 export function booleanOf(text: string): boolean {
-  if (/^(t|true|y|yes|1)$/i.test(text)) return true;
-  return /^(f|false|n|no|0)$/i.test(text) ? false : refuse(text, 'is neither true nor false');
+  if (/^(t|true|y|yes|1|wahr|ja|vrai|oui|verdadero|vero|waar)$/i.test(text)) return true;
+  if (/^(f|false|n|no|0|falsch|nein|faux|non|falso|onwaar|nee)$/i.test(text)) return false;
+  return refuse(text, 'is neither true nor false: write true, false, yes, no, 1 or 0');
 }
 
 export function bytesOf(text: string): Uint8Array {

@@ -27,7 +27,7 @@ interface Row {
 
 const sumsUp = 'looks like a row that sums up others';
 const isFooter = 'looks like a footer, such as a line of tax or shipping';
-const remedy = 'delete the row, or give --keep-sums if it is a record';
+const remedy = 'delete the row, or give --keep-sums if each row of the file is a record';
 /** As in "Source: ERP" or "* without tax". */
 const noteMarks = /:(\s|$)|^[*©]/;
 

@@ -27,6 +27,10 @@ it.each([
   ['−£5', -5],
   ['R$ 7,25', 7.25],
   ['12.00 EUR', 12],
+  ['$-', 0],
+  ['-   €', 0],
+  ['$   12.50', 12.5],
+  ['5,- €', 5],
   ["CHF 1'234.50", 1234.5],
 ])('reads %s as %d', async (fee, amount) => {
   expect(await read(csvOf('fee', fee))).toEqual([amount]);

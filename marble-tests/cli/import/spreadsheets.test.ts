@@ -12,6 +12,7 @@ const Row = z.object({
   day: z.iso.date(),
   count: z.int().nullable(),
   code: z.string(),
+  is: z.boolean(),
 });
 const schema = jsonSchemaOf(Row.partial());
 const [march, november] = [new Date('2026-03-04'), new Date('2026-11-25')];
@@ -120,6 +121,12 @@ it.each([
   const flag = `--types ${column}=${type}`;
   expect(await valuesOf(csvOf(column, [cell]))).toMatch(new RegExp(`has rounded: .*${flag}$`));
   expect(await valuesOf(csvOf(column, [cell]), flag)).toEqual([value]);
+});
+
+it('reads the booleans of spreadsheets in other languages, and names the words to use', async () => {
+  const cells = ['WAHR', 'FALSCH', 'ja', 'nein', 'VRAI', 'FAUX'];
+  expect(await valuesOf(csvOf('is', cells))).toEqual([true, false, true, false, true, false]);
+  expect(await valuesOf(csvOf('is', ['x']))).toContain('write true, false, yes, no, 1 or 0');
 });
 
 it('takes an exponent in a field that allows fractions', async () => {

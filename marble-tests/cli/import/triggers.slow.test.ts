@@ -136,6 +136,21 @@ describe('an export with --triggers all', () => {
     expect(await node.read((db) => db.accounts.get('a'))).toBe(700);
   });
 
+  it('stops at a total of its own table that follows its first part', async () => {
+    const [file = ''] = await exported(['accounts', 'totals']);
+    const [parent, child] = file.split('\n');
+    const { load } = await start();
+    expect(await load(`${child}\n${parent}\n`, all)).toMatch(/^FAILS line 1: .* change accounts, /);
+  });
+
+  it('stops at a line that follows one without triggers in a later part', async () => {
+    const [file = ''] = await exported(['orders', 'totals', 'wallets']);
+    const [first, ...rest] = file.split('\n');
+    const { load, total } = await start();
+    expect(await load(`${rest.join('\n')}${first}\n`, all)).toMatch(/FAILS line 603: orders\/a/);
+    expect(await total()).toBe(300);
+  });
+
   it('counts its records if it lacks the totals, or if they follow', async () => {
     for (const file of await exported(['orders'], ['orders', 'totals'])) {
       const { load, total } = await start();
