@@ -11,7 +11,7 @@ afterEach(cleanUp);
 const optional = z.string().optional();
 const withDefault = z.string().default('b');
 
-/** Returns a function that restarts the app with another program. Items count by the order's tag. */
+/** Returns a function that restarts the app with another program. */
 async function shop() {
   const [listen = ''] = await freeAddresses(1);
   const folder = temporaryFolder();

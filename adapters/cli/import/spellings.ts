@@ -132,8 +132,8 @@ export class Spellings {
   }
 
   /**
-   * Only `--dates` puts the year first: otherwise the typo 31-11-26 would prove that for its column.
-   * With points or a month's name, the year is last by custom.
+   * Only `--dates` puts the year first: otherwise the typo 31-11-26 would prove that for its
+   * column. With points or a month's name, the year is last by custom.
    */
   private addCentury(text: string, day: string, column: Shape): string {
     const { dates, yearsFrom } = this.flags;

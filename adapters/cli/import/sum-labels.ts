@@ -1,4 +1,4 @@
-/** Recognizes the texts with which a spreadsheet labels a row of sums, or a charge below its rows. */
+/** Recognizes the texts with which a spreadsheet labels a row of sums, or a charge. */
 
 const compounds =
   'sub-?tota(l[se]?|al)|grand total|sous-total|(gesamt|zwischen|end)summe|(gesamt|teil)ergebnis';
