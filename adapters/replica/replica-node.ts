@@ -37,7 +37,7 @@ import { buildNode } from './node.js';
 import { askMembers, noAnswer, noConnection } from './peers.js';
 import { validateStateOptions } from './state/node-state.js';
 import type { StatusReport } from './status-report.js';
-import { nodeStatusOf, reportOf } from './status-report.js';
+import { membersOf, nodeStatusOf, reportOf } from './status-report.js';
 import { Admission } from '../rpc/admission.js';
 
 type Bytes = Uint8Array;
@@ -228,6 +228,10 @@ export class ReplicaNode {
 
   status(): NodeStatus {
     return nodeStatusOf(this.parts, this.running);
+  }
+
+  members(): ReadonlyMap<NodeId, string> {
+    return membersOf(this.parts);
   }
 
   report(): StatusReport {

@@ -1,6 +1,7 @@
 /** Projects the status of a node for other nodes, clients, the dashboard and the gauges. */
 import { uniqueNodes } from '../../lib/cluster-config.js';
 import type { Progress } from '../../lib/node.js';
+import type { NodeId } from '../../lib/position.js';
 import { ownAbilities } from './formats.js';
 import type { LogTail } from './log-tail.js';
 import { tailOf } from './log-tail.js';
@@ -26,20 +27,27 @@ export function reportOf(node: NodeParts, running: RunningNode | null): StatusRe
   return { status, config, snapshotFault, log: core && tailOf(core), peers };
 }
 
+/** The address of each member. Unlike a status, it reads no records, so each request may ask. */
+export function membersOf({ addresses, options, tracker }: NodeParts): Map<NodeId, string> {
+  const { id, config } = tracker.current;
+  const hasVoters = uniqueNodes({ ...config, nonVoters: [] }).length > 0;
+  const members = new Map([[id, addresses.addressOf(id) ?? options.identity?.().address ?? '']]);
+  for (const each of hasVoters ? uniqueNodes(config) : addresses.known) {
+    const address = addresses.addressOf(each);
+    if (address !== undefined) members.set(each, address);
+  }
+  return members;
+}
+
 export function nodeStatusOf(node: NodeParts, running: RunningNode | null): NodeStatus {
-  const { addresses, options, tracker } = node;
+  const { options, tracker } = node;
   const { history$ } = tracker;
   const own = options.identity?.() ?? { cluster: '', address: '', pid: 0 };
   const { id, role, term, config } = tracker.current;
   const leader = tracker.lastLeader;
   const { commitIndex: commit, appliedIndex: applied } = tracker.current;
   const voters = uniqueNodes({ ...config, nonVoters: [] });
-  const ids = voters.length > 0 ? uniqueNodes(config) : addresses.known;
-  const members = new Map([[id, addresses.addressOf(id) ?? own.address]]);
-  for (const each of ids) {
-    const address = addresses.addressOf(each);
-    if (address !== undefined) members.set(each, address);
-  }
+  const members = membersOf(node);
   const { keys, bytes, reducer, readsMarks, isApp, triggers, isHeld, work } =
     options.machine.status();
   const { active, wanted } = options.machine.format;

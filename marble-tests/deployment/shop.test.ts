@@ -17,3 +17,9 @@ describe.each(seeds)('a shop with seed %i', (seed) => {
     });
   });
 });
+
+// An HTTP request must not compute the node's status: its reads from disk starve the elections.
+it.each(inCampaign(170028359))('elects a leader while operators keep asking', async (seed) => {
+  const run = simulateShop('rolling deploys and rollbacks', seed, 'files');
+  await expect(run).resolves.toBeTypeOf('string');
+});
