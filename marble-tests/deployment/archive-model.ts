@@ -3,6 +3,7 @@
  * compare the same states with their own models.
  */
 import { createHash } from 'node:crypto';
+import { ownKeys } from '../../adapters/app/data/layout.js';
 import { historyNote } from '../../adapters/replica/state/notes.js';
 import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
 import { firstRevision } from '../../adapters/store/engine/keyspace.js';
@@ -52,6 +53,14 @@ export class PastModel {
     const content = contentOf(store);
     if (content !== this.states.at(-1)?.content) this.addVersions(store, revision);
     this.states.push({ revision, content });
+  }
+
+  /** A restore or a recovery adds the hold to the state before its first command. */
+  beforeCommand(store: Store, revision: number): void {
+    const last = this.states.at(-1)?.revision;
+    if (last === undefined) return this.onState(store, 0);
+    if (store.loaded === null || revision <= last || this.present.has(ownKeys.hold)) return;
+    if (store.keys.get(ownKeys.hold) !== null) this.onState(store, last + 1);
   }
 
   onWrite(command: Uint8Array, index: number, offset: number): void {
@@ -118,7 +127,7 @@ export function recordPast(
     apply(this: Store, ...args: Parameters<typeof apply>) {
       const [, { index, offset }] = args;
       const model = currentModel();
-      inspect(() => model?.onState(this, 0));
+      inspect(() => model?.beforeCommand(this, revisionAt(index, offset)));
       const applied = apply.call(this, ...args);
       inspect(() => model?.onState(this, revisionAt(index, offset)));
       return applied;

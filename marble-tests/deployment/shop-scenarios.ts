@@ -169,8 +169,9 @@ async function withinPass(cluster: ShopCluster, deploy: Fault, fault: Fault): Pr
   for (const member of cluster.members) {
     if (member.version < run.version) await restart(cluster, run.version, member);
   }
-  // After a restore, the workload is another one.
-  await cluster.until('the pass ends', () => cluster.workload.model.pass.isComplete);
+  // After a restore, the workload is another one. After two lost leaders, a pass pauses for 30
+  // seconds, which each earlier failure at its record doubles.
+  await cluster.until('the pass ends', () => cluster.workload.model.pass.isComplete, 180_000);
 }
 
 /** Resolves with the digest of the run. Rejects with the violation, and the events before it. */
