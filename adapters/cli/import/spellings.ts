@@ -39,8 +39,8 @@ interface DateEvidence extends Evidence {
 const plainFraction = { '.': /^-?\d+\.(\d\d?|\d{4,})$/, ',': /^-?\d+,(\d\d?|\d{4,})$/ };
 const orderHint = 'give --dates day-first or --dates month-first';
 const centuryHint = 'give the first of its 100 years, as in --years-from 1950 for 1950 to 2049';
-const monthBeforeYear = /^((0?[1-9]|1[0-2]) \d+|\d+ (0?[1-9]|1[0-2])) \d\d$/;
-const yearMonthDay = /^\d\d (0?[1-9]|1[0-2]) (0?[1-9]|[12]\d|3[01])$/;
+const monthBeforeYear = /^((0?[1-9]|1[0-2]) \d+|\d+ (0?[1-9]|1[0-2]|[a-z]+)) \d\d$/i;
+const yearMonthDay = /^\d\d (0?[1-9]|1[0-2]|[a-z]+) (0?[1-9]|[12]\d|3[01])$/i;
 
 export class Ambiguity extends InputError {}
 
@@ -131,18 +131,15 @@ export class Spellings {
     return this.choose(text, readings, this.orderOf(text, column)) ?? text;
   }
 
-  /**
-   * Only `--dates` puts the year first: otherwise the typo 31-11-26 would prove that for its
-   * column. With points or a month's name, the year is last by custom.
-   */
+  /** Only `--dates` puts the year first, or the typo 31-11-26 would prove that for its column. */
   private addCentury(text: string, day: string, column: Shape): string {
     const { dates, yearsFrom } = this.flags;
     const mayBeFirst = dates === undefined && yearMonthDay.test(day);
     const evidence = this.orderOf(text, column);
     if (!mayBeFirst && monthBeforeYear.test(day)) evidence.hasYearLast = true;
-    const isDoubtful = mayBeFirst && !evidence.hasYearLast && !/^\d+\./.test(text);
+    const isDoubtful = mayBeFirst && !evidence.hasYearLast;
     if (yearsFrom === undefined || isDoubtful) {
-      if (!this.isLearning) throw this.shortYearError(text, day, isDoubtful);
+      if (!this.isLearning) throw this.shortYearError(text, isDoubtful);
       this.hasDoubts = true;
     }
     const from = yearsFrom ?? 2000;
@@ -151,17 +148,12 @@ export class Spellings {
     );
   }
 
-  private shortYearError(text: string, day: string, isDoubtful: boolean): Ambiguity {
-    const { dates, yearsFrom } = this.flags;
-    const century = `does not tell its century: ${centuryHint}`;
-    const order = 'may begin with its year: give --dates year-first, day-first or month-first';
-    if (isDoubtful) {
-      const causes = yearsFrom === undefined ? `${order}. It also ${century}` : order;
-      return new Ambiguity(`${quoted(text)} ${causes}`);
-    }
-    const mayBeFirst = dates === undefined && /^\d\d (0?\d|1[0-2]|\D+) /.test(day);
-    const advice = mayBeFirst ? '. If its year comes first, also give --dates year-first' : '';
-    return new Ambiguity(`${quoted(text)} ${century}${advice}`);
+  private shortYearError(text: string, isDoubtful: boolean): Ambiguity {
+    const causes = [
+      isDoubtful && 'may begin with its year: give --dates year-first, day-first or month-first',
+      this.flags.yearsFrom === undefined && `does not tell its century: ${centuryHint}`,
+    ];
+    return new Ambiguity(`${quoted(text)} ${causes.filter(Boolean).join('. It also ')}`);
   }
 
   private orderOf(text: string, column: Shape): DateEvidence {

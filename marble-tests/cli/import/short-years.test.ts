@@ -15,10 +15,10 @@ async function read(cells: readonly string[], flags = ''): Promise<string[]> {
 }
 
 it.each([
-  ['31-Jan-26', '2026-01-31'],
+  ['31-Jan-85', '1985-01-31'],
   ['3. März 26', '2026-03-03'],
   ['Sat, Jan 31, 26', '2026-01-31'],
-  ['25.11.26', '2026-11-25'],
+  ['25.11.85', '1985-11-25'],
   ['11/25/26', '2026-11-25'],
   ['25-11-50', '1950-11-25'],
   ['25-11-49', '2049-11-25'],
@@ -40,6 +40,10 @@ it('reads a time after such a day, in the given hundred years', async () => {
 it.each([
   ['26-01-31', 'year-first', '2026-01-31'],
   ['26-01-31', 'day-first', '2031-01-26'],
+  ['26.01.31', 'year-first', '2026-01-31'],
+  ['25.11.26', 'day-first', '2026-11-25'],
+  ['31-Jan-26', 'day-first', '2026-01-31'],
+  ['26-Jan-31', 'year-first', '2026-01-31'],
   ['26/1/5', 'year-first', '2026-01-05'],
   ['99-01-31', 'year-first', '1999-01-31'],
   ['11/12/26', 'month-first', '2026-11-12'],
@@ -52,16 +56,12 @@ it.each([
   expect(await read([cell], `--years-from 1950 --dates ${order}`)).toEqual([day]);
 });
 
-it('tells how to read a year before points', async () => {
-  expect(await read(['26.01.31'])).toEqual([expect.stringContaining('--dates year-first')]);
-  expect(await read(['26.01.31'], '--years-from 1950 --dates year-first')).toEqual(['2026-01-31']);
-});
-
 it('takes the order from other days of the column', async () => {
   const flags = '--years-from 1950';
   expect(await read(['11/12/26', '11/25/26'], flags)).toEqual(['2026-11-12', '2026-11-25']);
   expect(await read(['26-01-31', '25-11-85'], flags)).toEqual(['2031-01-26', '1985-11-25']);
   expect(await read(['26-01-31', '25.11.85'], flags)).toEqual([expect.stringContaining('--dates')]);
+  expect(await read(['31-Jan-26', '5-Feb-26'], flags)).toEqual(['2026-01-31', '2026-02-05']);
   expect(await read(['4/3/26'], flags)).toEqual([expect.stringContaining('--dates day-first')]);
 });
 
