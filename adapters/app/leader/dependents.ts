@@ -62,7 +62,7 @@ export function withDependents(
 }
 
 /** Writes without a schema, a unique index or a cascade. */
-function plainTable(draft: Draft, name: string, skipsTriggers: boolean): Table {
+export function plainTable(draft: Draft, name: string, skipsTriggers: boolean): Table {
   const layout = draft.state.tables.get(name) as TableLayout;
   return new Table(draft, {
     ...layout,

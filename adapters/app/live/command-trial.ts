@@ -2,11 +2,10 @@
 import type { Key, Range, StoredRecord } from '../../store/index.js';
 import { keyOf } from '../../store/index.js';
 import { decodeRecord } from '../data/app-state.js';
-import { Table } from '../data/database.js';
-import type { TableLayout } from '../data/layout.js';
 import { isIndexKey, textOfKey } from '../data/layout.js';
 import type { EntryFilter, Reads } from '../data/reader.js';
 import { runCommand } from '../leader/context.js';
+import { plainTable } from '../leader/dependents.js';
 import { Draft } from '../leader/draft.js';
 import { PendingWrites } from '../leader/pending-writes.js';
 import type { Caller } from '../model/users.js';
@@ -115,16 +114,10 @@ export class Trial {
 
   /** Writes or deletes a record, without a schema, a unique index, a cascade or a trigger. */
   put(key: Key, record: unknown): void {
-    const layout = this.draft.state.tables.get(key.slice(0, key.indexOf('/'))) as TableLayout;
     if (this.isStopped) return;
-    const table = new Table(this.draft, {
-      ...layout,
-      schema: null,
-      indexes: layout.indexes.map((index) => ({ ...index, isUnique: false })),
-      beforeDelete: undefined,
-      skipsTriggers: true,
-    });
-    const id = textOfKey(key.slice(layout.prefix.length));
+    const slash = key.indexOf('/');
+    const table = plainTable(this.draft, key.slice(0, slash), true);
+    const id = textOfKey(key.slice(slash + 1));
     if (record === undefined) table.delete(id);
     else table.set(id, record);
   }
