@@ -47,9 +47,6 @@ class Converting<T, Next> implements Receiver<T> {
   }
 }
 
-/** The promises that operators take as Observables. */
-const operands = new WeakSet();
-
 /**
  * Calls `start` now, and returns a promise of the outcome. In virtual time, operators such as
  * `switchMap` take the promise as an Observable, which emits in the next turn of `scheduler`.
@@ -63,29 +60,56 @@ export function promiseOf<T>(
   if (isTurnScheduler(scheduler)) {
     return new Promise((resolve, reject) => start({ resolve, reject }));
   }
-  const settled$ = new AsyncSubject<T>();
-  start({
-    resolve: (value) => {
-      settled$.next(value);
-      settled$.complete();
-    },
-    reject: (error) => settled$.error(error),
-  });
-  const promise = new Promise<T>((resolve, reject) => {
-    settled$.subscribe({ next: resolve, error: reject });
-  });
-  const operand$ = defer(() => {
-    // The subscriber gets the error.
-    promise.catch(() => undefined);
-    return settled$.pipe(scheduler === null ? stackSafe() : observeOn(scheduler));
-  });
-  operands.add(promise);
-  return Object.assign(promise, { [observable]: () => operand$ });
+  const operand = new Operand<T>(scheduler);
+  start(operand);
+  const { promise } = operand.promised;
+  (promise as unknown as Record<typeof observable, unknown>)[observable] = () => operand.value$();
+  return promise;
+}
+
+/** A promise with an Observable of the same outcome, which is made only if an operator asks. */
+class Operand<T> implements Receiver<T> {
+  readonly promised = Promise.withResolvers<T>();
+  private outcome: { readonly value: T } | { readonly error: unknown } | null = null;
+  private settled$: AsyncSubject<T> | null = null;
+
+  constructor(private readonly scheduler: SchedulerLike | null) {}
+
+  resolve(value: T): void {
+    this.outcome ??= { value };
+    this.promised.resolve(value);
+    this.emit();
+  }
+
+  reject(error: unknown): void {
+    this.outcome ??= { error };
+    this.promised.reject(error);
+    this.emit();
+  }
+
+  value$(): Observable<T> {
+    const { scheduler } = this;
+    const settled$ = (this.settled$ ??= new AsyncSubject());
+    this.emit();
+    return defer(() => {
+      // The subscriber gets the error.
+      this.promised.promise.catch(() => undefined);
+      return settled$.pipe(scheduler === null ? stackSafe() : observeOn(scheduler));
+    });
+  }
+
+  private emit(): void {
+    const { settled$, outcome } = this;
+    if (settled$ === null || outcome === null) return;
+    if ('error' in outcome) return settled$.error(outcome.error);
+    settled$.next(outcome.value);
+    settled$.complete();
+  }
 }
 
 /** Whether the value is a promise that operators can't take as an Observable. */
 export function isPlainPromise(value: unknown): boolean {
-  return 'then' in Object(value) && !operands.has(value as object);
+  return 'then' in Object(value) && !(observable in (value as object));
 }
 
 /** Like `promiseOf`, for an Observable that emits one value. */

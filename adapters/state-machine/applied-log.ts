@@ -182,6 +182,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
         this.requests.release();
         break;
     }
+    if (action.type !== 'accepted') this.requests.turns.onProgress();
   }
 
   /** The first action of `raft` links to its log. Without that, no command can be tried. */

@@ -168,8 +168,9 @@ export interface StateMachineOptions<
   readonly allowReplayDifferences?: boolean;
   readonly limits?: Partial<StateMachineLimits>;
   /**
-   * Batches the requests of one turn of this scheduler; use `turnScheduler`. Default: no batching,
-   * each request is sent at once.
+   * Batches the requests of each turn of this scheduler, such as a virtual one in a test. By
+   * default a request is sent at once, and under load those of one turn of the event loop are
+   * batched. In a marble diagram, the default batches nothing.
    */
   readonly scheduler?: SchedulerLike;
 }

@@ -43,7 +43,7 @@ export class PendingRequest<Result> {
 
 /** Limits the number and the bytes of pending requests. */
 export class AdmissionLimit {
-  private count = 0;
+  count = 0;
   private bytes = 0;
 
   constructor(

@@ -2,7 +2,6 @@
  * Gathers the requests of a turn: all commands become one batch, which is one entry of the log, and
  * all reads become one `readRequested`.
  */
-import type { Subscription } from 'rxjs';
 import type { Refusal } from '../../lib/action.js';
 import type { ClusterConfig } from '../../lib/cluster-config.js';
 import type { StateMachineInput } from '../../lib/input.js';
@@ -16,6 +15,7 @@ import type { Proposal, PendingRequest } from './pending.js';
 import { AdmissionLimit, fail, Proposals } from './pending.js';
 import type { Tip } from './trial.js';
 import { Trial } from './trial.js';
+import { Turns } from './turns.js';
 
 export class Requests<State, Command, Result, Batch, Data> {
   readonly proposals = new Proposals<Result>();
@@ -27,6 +27,7 @@ export class Requests<State, Command, Result, Batch, Data> {
   private readonly configs = new WeakMap<ClusterConfig['voters'], ClusterConfig>();
   /** Null: commands are logged without a trial. */
   trial: Trial<Command, Result, Batch> | null = null;
+  readonly turns: Turns;
   private readonly admission: AdmissionLimit;
   private send: ((input: StateMachineInput<Batch, Data>) => void) | null = null;
   private stoppedReason = 'the node has not started';
@@ -38,17 +39,18 @@ export class Requests<State, Command, Result, Batch, Data> {
   private bytes = 0;
   private arePlain = true;
   private pendingReads: PendingRequest<State>[] = [];
-  private turn: Subscription | null = null;
   private isHeld = false;
 
   constructor(
     private readonly settings: StateMachineSettings<State, Command, Result, Batch, Data>,
   ) {
     this.admission = new AdmissionLimit(settings.limits);
+    this.turns = new Turns(settings.scheduler, this.admission, () => this.flush());
   }
 
   start(send: (input: StateMachineInput<Batch, Data>) => void): void {
     this.send = send;
+    this.turns.start();
   }
 
   beginTrials(link: StatusLink, begin: () => Tip<Command, Result, Batch>): void {
@@ -78,7 +80,7 @@ export class Requests<State, Command, Result, Batch, Data> {
     this.bytes += bytes;
     this.arePlain &&= prepared.isPlain === true;
     if (prepared.endsBatch) this.propose();
-    this.endTurn();
+    this.turns.onRequest();
   }
 
   read(receiver: Receiver<State>): void {
@@ -86,7 +88,7 @@ export class Requests<State, Command, Result, Batch, Data> {
     const request = this.admission.admit(0, receiver);
     if (request === null) return;
     this.pendingReads.push(request);
-    this.endTurn();
+    this.turns.onRequest();
   }
 
   /** Collects commands until `release`, a full batch, or a change of the role. */
@@ -115,6 +117,7 @@ export class Requests<State, Command, Result, Batch, Data> {
   }
 
   transferLeadership(target: NodeId | null, receiver: Receiver<NodeId>): void {
+    this.turns.sendEarly();
     if (this.send === null) return receiver.reject(new NotApplied(this.stoppedReason));
     const request = this.admission.admit(0, receiver);
     if (request === null) return;
@@ -138,7 +141,7 @@ export class Requests<State, Command, Result, Batch, Data> {
     if (this.send === null) return;
     this.send = null;
     this.stoppedReason = 'the node has stopped';
-    this.turn?.unsubscribe();
+    this.turns.stop();
     const stopped = new NotApplied(this.stoppedReason);
     for (const request of [...this.pendingCommands, ...this.pendingReads]) request.reject(stopped);
     for (const request of this.takeReads([...this.reads.keys()])) request.reject(stopped);
@@ -153,21 +156,14 @@ export class Requests<State, Command, Result, Batch, Data> {
     receiver: Receiver<LogPosition>,
     input: (proposal: number) => StateMachineInput<Batch, Data>,
   ): void {
+    this.turns.sendEarly();
     if (this.send === null) return receiver.reject(new NotApplied(this.stoppedReason));
     const request = this.admission.admit(0, receiver);
     this.trial?.reset();
     if (request !== null) this.sendProposal({ type: 'config', pending: [request] }, input);
   }
 
-  private endTurn(): void {
-    const { scheduler } = this.settings;
-    // A stopped node must not schedule another turn.
-    if (scheduler === null || this.send === null) this.flush();
-    else if (this.turn?.closed !== false) this.turn = scheduler.schedule(() => this.flush());
-  }
-
   private flush(): void {
-    this.turn = null;
     if (!this.isHeld) this.propose();
     if (this.pendingReads.length === 0) return;
     const pending = this.pendingReads;
