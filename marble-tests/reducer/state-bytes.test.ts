@@ -42,3 +42,21 @@ it.each<[string, unknown, number, number]>([
   expect(tally.heap + tally.buffers).toBeLessThanOrEqual(Math.min(...earlier));
   expect(tally.heap + tally.buffers).toBeGreaterThan(0.9 * Math.min(...earlier));
 });
+
+it.each<[string, unknown]>([
+  ['a text', 'a text with € in it'],
+  ['an order', { id: 'order-1234567890', lines: [{ sku: 'a', price: 1.5 }], at: new Date(0) }],
+  ['records as collections', [recordOf(30, (n) => `key${n}`), recordOf(3, (n) => n)]],
+  ['collections and bytes', new Map([['a', new Set([1n, new Uint8Array(100)])]])],
+])('counts %s at once as it does in steps', (_, value) => {
+  const [atOnce, inSteps] = [new Tally(), new Tally()];
+  atOnce.countAtOnce(value);
+  Array.from(inSteps.count(value));
+  expect(atOnce).toEqual(inSteps);
+});
+
+it('refuses to count a circular value at once', () => {
+  const list: unknown[] = [];
+  list.push(list);
+  expect(() => new Tally().countAtOnce(list)).toThrow('nested too deeply');
+});

@@ -5,7 +5,6 @@
 import type { Receiver } from '../../clock/virtual-time.js';
 import type { Codec } from '../../codec/values.js';
 import { CommandTooLarge, errorMessage, Overloaded } from '../../errors.js';
-import { PendingRequest } from '../../state-machine/pending.js';
 import type { Budget, Capacity } from '../../replica/state/budget.js';
 import { budgetNotice, fits, fullError, onNode } from '../../replica/state/budget.js';
 
@@ -50,10 +49,43 @@ export function heapLimit<Command>(memory: StateMemory<Command>): HeapLimit<Comm
 
 const raise = (setting: HeapBudget['setting']): string => `give the nodes a higher ${setting}`;
 
+/** The memory of the commands that have no outcome yet. */
+interface Pending {
+  heapBytes: number;
+  /** Their length. It covers their byte arrays, which are off the heap. */
+  encodedBytes: number;
+}
+
+/** Counts a command as pending until it has an outcome. */
+class Reservation<T> implements Receiver<T> {
+  constructor(
+    private readonly pending: Pending,
+    private readonly heapBytes: number,
+    private readonly encodedBytes: number,
+    private readonly receiver: Receiver<T>,
+  ) {
+    pending.heapBytes += heapBytes;
+    pending.encodedBytes += encodedBytes;
+  }
+
+  resolve(value: T): void {
+    this.release();
+    this.receiver.resolve(value);
+  }
+
+  reject(error: unknown): void {
+    this.release();
+    this.receiver.reject(error);
+  }
+
+  private release(): void {
+    this.pending.heapBytes -= this.heapBytes;
+    this.pending.encodedBytes -= this.encodedBytes;
+  }
+}
+
 export class HeapAdmission<Command> {
-  private pendingBytes = 0;
-  /** The length of the pending commands. It covers their byte arrays, which are off the heap. */
-  private encodedBytes = 0;
+  private readonly pending: Pending = { heapBytes: 0, encodedBytes: 0 };
 
   constructor(
     readonly memory: StateMemory<Command>,
@@ -86,13 +118,7 @@ export class HeapAdmission<Command> {
       receiver.reject(error);
       return null;
     }
-    this.pendingBytes += bytes;
-    this.encodedBytes += command.length;
-    const release = (length: number): void => {
-      this.pendingBytes -= bytes;
-      this.encodedBytes -= length;
-    };
-    return new PendingRequest({ release }, command.length, receiver);
+    return new Reservation(this.pending, bytes, command.length, receiver);
   }
 
   private heapBytesOf(command: Uint8Array): number {
@@ -115,15 +141,15 @@ export class HeapAdmission<Command> {
 
   /** A command may take half of the free room, so that large ones leave room for small ones. */
   private overloadedError(bytes: number): Error | null {
-    const hasRoom = bytes <= (this.memory.heap.pendingLimitBytes - this.pendingBytes) / 2;
+    const hasRoom = bytes <= (this.memory.heap.pendingLimitBytes - this.pending.heapBytes) / 2;
     return hasRoom
       ? null
       : new Overloaded('the free heap of the leader; try later, or send a smaller command');
   }
 
   private budgetError(budget: HeapBudget, command: Uint8Array): Error | null {
-    const hasRoom =
-      fits(budget) && !this.memory.heap.mayBeFull(this.pendingBytes + this.encodedBytes);
+    const { heapBytes, encodedBytes } = this.pending;
+    const hasRoom = fits(budget) && !this.memory.heap.mayBeFull(heapBytes + encodedBytes);
     if (hasRoom || this.isAllowedWhenFull(command)) return null;
     if (fits(budget))
       return new Overloaded('the growth of the state until it is measured; try later');

@@ -37,6 +37,7 @@ const maxKnown = { keys: 10_000, alternatives: 1536, length: 200 };
 /** Deeper values can't be in a snapshot, or are circular. */
 const maxDepth = 1024;
 const valuesPerStep = 2000;
+const beyondLatin1 = /[\u0100-\uffff]/;
 
 /** The keys of earlier records, each with the keys that have followed it. */
 type Keys = Map<string, Keys>;
@@ -63,6 +64,28 @@ export class Tally implements Size {
       if (items !== null && path.push(level) > maxDepth) throw new TypeError('nested too deeply');
       level = next.done === true ? (path.pop() ?? null) : (items ?? level);
       if (count % valuesPerStep === 0) yield;
+    }
+  }
+
+  /** `count` in one step, which is much faster for a small value such as a command. */
+  countAtOnce(value: unknown): void {
+    this.heap += weights.reference;
+    this.addWhole(value, maxDepth);
+  }
+
+  private addWhole(value: unknown, depth: number): void {
+    if (depth < 0) throw new TypeError('nested too deeply');
+    if (typeof value !== 'object' || value === null) return void this.add(value);
+    if (Array.isArray(value)) {
+      this.heap += arrayBytes(value.length);
+      for (const item of value) this.addWhole(item, depth - 1);
+    } else if (Object.getPrototypeOf(value) === Object.prototype && this.addFields(value)) {
+      for (const key in value) this.addWhole((value as Fields)[key], depth - 1);
+    } else {
+      const items = this.add(value);
+      for (let next = items?.next(); next && next.done !== true; next = items?.next()) {
+        this.addWhole(next.value, depth - 1);
+      }
     }
   }
 
@@ -95,7 +118,7 @@ export class Tally implements Size {
 
   private addContainer(value: object): Iterator<unknown> {
     if (Array.isArray(value)) {
-      this.heap += weights.array - headerBytes + slotBytes(value.length);
+      this.heap += arrayBytes(value.length);
       return value.values();
     }
     const builtIn = isMap(value) ? 'Map' : isSet(value) ? 'Set' : null;
@@ -111,11 +134,17 @@ export class Tally implements Size {
 
   private addRecord(record: Fields): Iterator<unknown> {
     const keys = Object.keys(record);
-    if (keys.length > maxFields || isIndex(keys[0])) return this.addEntries(record, keys);
+    const hasFields = this.addFields(record, keys);
+    return hasFields ? Object.values(record).values() : this.addEntries(record, keys);
+  }
+
+  /** Counts a record without its values. Returns false, and counts nothing, for a collection. */
+  private addFields(record: object, keys = Object.keys(record)): boolean {
+    if (keys.length > maxFields || isIndex(keys[0])) return false;
     this.heap += recordBytes(keys.length);
     let known = this.fieldKeys;
     for (const key of keys) known = known.get(key) ?? this.addKey(known, key);
-    return Object.values(record).values();
+    return true;
   }
 
   private *addEntries(record: Fields, keys: readonly string[]): Generator {
@@ -160,6 +189,10 @@ function slotBytes(count: number): number {
   return count === 0 ? 0 : headerBytes + weights.reference * count;
 }
 
+function arrayBytes(length: number): number {
+  return weights.array - headerBytes + slotBytes(length);
+}
+
 function slotsFor(entries: number): number {
   return 2 ** Math.ceil(Math.log2(Math.max(entries, minItems)));
 }
@@ -192,7 +225,7 @@ function indexBytes(indices: readonly number[]): number {
 }
 
 function textBytes(text: string): number {
-  const length = /[\u0100-\uffff]/.test(text) ? 2 * text.length : text.length;
+  const length = beyondLatin1.test(text) ? 2 * text.length : text.length;
   const padded = slotBytes(Math.ceil(length / weights.reference));
   return length < 2 ? 0 : Math.min(padded, weights.text + length);
 }

@@ -33,7 +33,7 @@ export class StateMeter {
 
   onCommand(command: unknown): void {
     try {
-      Array.from(this.commands.count(command));
+      this.commands.countAtOnce(command);
     } catch {
       // A program's own codec can decode anything, and a command must not fail on this node only.
     }

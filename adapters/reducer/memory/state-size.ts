@@ -77,15 +77,17 @@ export class StateSize implements Heap {
   /** That of the heap or of the buffers, whichever is fuller. */
   budget(): HeapBudget {
     if (performance.now() >= this.sampledAt + 1 || this.mayBeFull()) this.sample();
-    const { size } = this.meter;
-    const max = { ...this.max, heap: Math.min(this.max.heap, this.roomBytes) };
-    const kind = size.heap / max.heap < size.buffers / max.buffers ? 'buffers' : 'heap';
-    return { bytes: size[kind], maxBytes: max[kind], setting: '--max-old-space-size' };
+    const { heap, buffers } = this.meter.size;
+    const maxHeap = Math.min(this.max.heap, this.roomBytes);
+    const setting = '--max-old-space-size';
+    return heap / maxHeap < buffers / this.max.buffers
+      ? { bytes: buffers, maxBytes: this.max.buffers, setting }
+      : { bytes: heap, maxBytes: maxHeap, setting };
   }
 
   /** Ignores pending commands, which `pendingLimitBytes` limits. */
   mayBeFull(): boolean {
-    return this.highestFill > 1 + tolerance;
+    return this.fillOf(this.usage) > 1 + tolerance && this.highestFill > 1 + tolerance;
   }
 
   /** Decoded commands need free heap, whatever fills the rest of it. */
