@@ -44,7 +44,11 @@ const largeMaps = new Packr({ ...options, variableMapSize: true });
  * one buffer, and a user's codec may rewind it. A short Buffer shares Node's pool.
  */
 export function pack(value: unknown): Uint8Array {
-  const bytes = packTemporary(value);
+  return keepTemporary(packTemporary(value));
+}
+
+/** Copies the bytes of `packTemporary`, as `pack` does. */
+export function keepTemporary(bytes: Uint8Array): Uint8Array {
   return 'readUInt8' in bytes
     ? (bytes.constructor as Uint8ArrayConstructor).from(bytes)
     : bytes.slice();

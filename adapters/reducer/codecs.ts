@@ -1,9 +1,16 @@
 /** The codecs that nodes, clients and observers of a reducer share. */
 import { isolated } from '../codec/isolation.js';
+import { keepTemporary } from '../codec/message-pack.js';
 import { faultOfCommand, tooLarge } from '../codec/plain-command.js';
 import { changeOfCommand, nothingLost } from '../codec/round-trip.js';
 import type { Codec } from '../codec/values.js';
-import { byteCodec, limitsOfValueCodec, textCodec, valueCodec } from '../codec/values.js';
+import {
+  byteCodec,
+  encodeForCopy,
+  limitsOfValueCodec,
+  textCodec,
+  valueCodec,
+} from '../codec/values.js';
 import { errorMessage, NotApplied } from '../errors.js';
 
 /** Bytes for what is replicated. The default of each is `valueCodec()`, for plain values. */
@@ -42,7 +49,7 @@ function bytesOrFault<Command>(codec: Codec<Command>, command: Command): Uint8Ar
   if (limits !== undefined) {
     const fault = faultOfCommand(command, limits.depth, limits.bytes);
     if (fault === tooLarge) throw new TypeError(`the value is larger than ${limits.bytes} bytes`);
-    return fault ?? codec.encode(command);
+    return fault ?? keepTemporary(encodeForCopy(codec, command));
   }
   const encoded = codec.encode(command);
   if (!ArrayBuffer.isView(encoded)) throw new TypeError('encode must return a Uint8Array');

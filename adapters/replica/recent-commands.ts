@@ -3,6 +3,7 @@
  * nothing is null in its batch.
  */
 import type { LogIndex, LogPosition, Term } from '../../lib/position.js';
+import { packListApart } from '../codec/flat-list.js';
 import { pack, unpackList } from '../codec/message-pack.js';
 
 export interface CommandBatch {
@@ -26,10 +27,38 @@ export function memoryOf(command: Uint8Array | null): number {
   return bytesPerCommand + (command?.length ?? 0);
 }
 
-interface Kept extends CommandBatch {
-  readonly commands: (Uint8Array | null)[];
+type Commands = (Uint8Array | null)[];
+
+/** Copies each command only for a reader. Until then, the commands of an entry take one copy. */
+class Kept {
   /** What it counts towards `maxBytes`. */
-  bytes: number;
+  bytes = 0;
+  /** Views of the log entry, which they keep in memory. */
+  added: Commands = [];
+  private packed: Uint8Array | null = null;
+  private copies: Commands = [];
+
+  constructor(
+    readonly term: Term,
+    readonly index: LogIndex,
+  ) {}
+
+  /** No command will be added. */
+  close(): void {
+    if (this.added.length > 1) this.packed = packListApart(this.added);
+    else this.read();
+    this.added = [];
+  }
+
+  read(): CommandBatch {
+    const { term, index, packed, copies } = this;
+    for (const command of packed === null ? this.added : (unpackList(packed) as Commands)) {
+      copies.push(command && new Uint8Array(command));
+    }
+    this.packed = null;
+    this.added = [];
+    return { term, index, commands: copies };
+  }
 }
 
 export class RecentCommands {
@@ -41,17 +70,18 @@ export class RecentCommands {
   private isEnded = false;
   private readonly waiting = new Set<() => void>();
 
-  /** Copies the command: a view would keep its whole log entry in memory. */
+  /** The bytes of the command must not change afterwards. */
   add({ term, index }: LogPosition, command: Uint8Array | null): void {
     let batch = this.batches.at(-1);
     if (batch?.index !== index) {
-      batch = { term, index, commands: [], bytes: 0 };
+      batch?.close();
+      batch = new Kept(term, index);
       this.batches.push(batch);
     }
     const bytes = memoryOf(command);
     batch.bytes += bytes;
     this.bytes += bytes;
-    batch.commands.push(command && new Uint8Array(command));
+    batch.added.push(command);
     if (batch.bytes > maxBatchBytes) this.reset(index);
     else this.shorten();
   }
@@ -72,7 +102,7 @@ export class RecentCommands {
       if (bytes > byteLimit) break;
     }
     const fields: unknown[] = [Math.max(this.startIndex, batches[start - 1]?.index ?? 0)];
-    for (const { term, index, commands } of batches.slice(start)) {
+    for (const { term, index, commands } of batches.slice(start).map((each) => each.read())) {
       for (const command of commands) fields.push(term, index, command);
     }
     return pack(fields);
@@ -104,9 +134,7 @@ export class RecentCommands {
     for (let bytes = 0; end < this.batches.length && bytes < byteLimit; end += 1) {
       bytes += this.batches[end]?.bytes ?? 0;
     }
-    return this.batches
-      .slice(low, end)
-      .map(({ term, index, commands }) => ({ term, index, commands }));
+    return this.batches.slice(low, end).map((each) => each.read());
   }
 
   /** More commands are applied. */
@@ -149,7 +177,7 @@ export class RecentCommands {
       const oldest = this.batches[this.first];
       // Commands may still be added to the newest batch.
       if (oldest === undefined || oldest === this.batches.at(-1)) break;
-      this.batches[this.first] = { ...oldest, commands: [] };
+      this.batches[this.first] = new Kept(oldest.term, oldest.index);
       this.first += 1;
       this.bytes -= oldest.bytes;
       this.startIndex = oldest.index;

@@ -21,6 +21,7 @@ import {
 import type { NodeId } from '../../lib/position.js';
 import { currentScheduler } from '../clock/turn-scheduler.js';
 import type { Receiver } from '../clock/virtual-time.js';
+import { isPlainPromise } from '../clock/virtual-time.js';
 import { isPromise } from '../codec/realms.js';
 import {
   CommandFailed,
@@ -207,11 +208,11 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
     };
     const ask = (connection: Connection<Request, Answer>): void => {
       try {
+        const answer = connection.ask(waiting.request, waiting.who);
+        const next = (given: Answer | Failure): void => waiting.resolve(given);
         // `then` would not run in a marble diagram: see `promiseOf`.
-        from(connection.ask(waiting.request, waiting.who)).subscribe({
-          next: (answer) => waiting.resolve(answer),
-          error: onLost,
-        });
+        if (isPlainPromise(answer)) answer.then(next, onLost);
+        else from(answer).subscribe({ next, error: onLost });
       } catch (error) {
         onLost(error);
       }

@@ -3,9 +3,9 @@
  * `protocol.ts`. An empty frame is a ping, which the other side returns.
  */
 import type { SchedulerLike } from 'rxjs';
-import { filter, interval, take } from 'rxjs';
+import { filter, interval } from 'rxjs';
 import type { NodeId } from '../../lib/position.js';
-import { observablePromise, promiseOf } from '../clock/virtual-time.js';
+import { promiseOf } from '../clock/virtual-time.js';
 import { ConnectionLost, errorMessage } from '../errors.js';
 import type { PeerStream, PeerStreams } from '../network/channel/streams.js';
 import type { OnAnswer } from './forwarding.js';
@@ -72,7 +72,7 @@ export function connectToPeer<Request, Answer extends Typed>(
       get isOpen() {
         return requests.isOpen;
       },
-      ask: (request) => observablePromise(requests.answers(request).pipe(take(1))),
+      ask: (request) => promiseOf((receiver) => requests.send(request, receiver)),
       answers: (request) => requests.answers(request),
       close,
     };

@@ -14,7 +14,8 @@
  * and format. The name of the WebSocket subprotocol is the version.
  */
 import type { NodeId } from '../../lib/position.js';
-import { DecodeError, pack, unpackList } from '../codec/message-pack.js';
+import { packList } from '../codec/flat-list.js';
+import { DecodeError, unpackList } from '../codec/message-pack.js';
 import { errorMessage, StateFull } from '../errors.js';
 import type { RequestError } from '../state-machine/state-machine.js';
 import {
@@ -160,15 +161,16 @@ export function encodeRequest<Request, Answer extends Typed>(
   protocol: Protocol<Request, Answer>,
   { id, forwarded, client, request }: RpcRequest<Request>,
 ): Uint8Array {
-  return pack([id, client ?? forwarded, ...protocol.fieldsOfRequest(request)]);
+  return packList([id, client ?? forwarded, ...protocol.fieldsOfRequest(request)]);
 }
 
 function decodeRequest<Request, Answer extends Typed>(
   protocol: Protocol<Request, Answer>,
-  [id, forwarded, ...fields]: readonly unknown[],
+  list: readonly unknown[],
 ): RpcRequest<Request> {
+  const [id, forwarded] = list;
   if (!isId(id)) throw new DecodeError('a request without an id');
-  const request = protocol.requestOf(fields);
+  const request = protocol.requestOf(list.slice(2));
   if (typeof forwarded === 'string') return { id, forwarded: true, client: forwarded, request };
   if (typeof forwarded !== 'boolean')
     throw new DecodeError('a request without the field "forwarded"');
@@ -184,7 +186,7 @@ export interface Received<Request> {
 /** One frame for 1 to `maxBatch` encoded requests or answers. */
 export function encodeBatch(items: readonly Uint8Array[]): Uint8Array {
   const first = items[0];
-  return items.length === 1 && first !== undefined ? first : pack(items);
+  return items.length === 1 && first !== undefined ? first : packList(items);
 }
 
 /** The length of the header of a MessagePack list or byte string. */
@@ -244,10 +246,10 @@ export function encodeAnswer<Request, Answer extends Typed>(
 ): Uint8Array {
   if (isFailure(answer)) {
     return answer.type === 'refused'
-      ? pack([id, 1, reasons[answer.reason], answer.text])
-      : pack([id, 2, answer.text]);
+      ? packList([id, 1, reasons[answer.reason], answer.text])
+      : packList([id, 2, answer.text]);
   }
-  return pack([id, 0, ...protocol.fieldsOfAnswer(answer)]);
+  return packList([id, 0, ...protocol.fieldsOfAnswer(answer)]);
 }
 
 export interface RpcAnswer<Answer> {

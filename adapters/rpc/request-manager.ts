@@ -2,6 +2,7 @@
 import type { SchedulerLike } from 'rxjs';
 import { Observable } from 'rxjs';
 import { turnScheduler } from '../clock/turn-scheduler.js';
+import type { Receiver } from '../clock/virtual-time.js';
 import { ConnectionLost } from '../errors.js';
 import type { HistoryCheck } from './followed-history.js';
 import type { Failure, Protocol, Typed } from './protocol.js';
@@ -54,14 +55,17 @@ export class RequestManager<Request, Answer extends Typed> {
    * the client for which this node forwards the request.
    */
   ask(request: Request, client?: string): Promise<Answer | Failure> {
-    return new Promise((resolve, reject) => {
-      const listener: Listener<Answer> = (answer, id) => {
-        this.cancel(id);
-        if (answer instanceof ConnectionLost) reject(answer);
-        else resolve(answer);
-      };
-      this.enqueue(request, listener, client);
-    });
+    return new Promise((resolve, reject) => this.send(request, { resolve, reject }, client));
+  }
+
+  /** `ask` without a promise. */
+  send(request: Request, receiver: Receiver<Answer | Failure>, client?: string): void {
+    const listener: Listener<Answer> = (answer, id) => {
+      this.cancel(id);
+      if (answer instanceof ConnectionLost) receiver.reject(answer);
+      else receiver.resolve(answer);
+    };
+    this.enqueue(request, listener, client);
   }
 
   /**

@@ -15,6 +15,7 @@ import type { Node, StatusLink } from '../../lib/node.js';
 import type { LogIndex, LogPosition } from '../../lib/position.js';
 import { origin } from '../../lib/position.js';
 import type { RequestError } from '../errors.js';
+import { whileCounting } from './checks/other-world.js';
 import type { BatchProposal, PendingRequest, Verdict } from './pending.js';
 
 export interface PackedCommands<Command, Batch> {
@@ -158,7 +159,8 @@ export class Trial<Command, Result, Batch> {
 
   private propose(item: Item<Command, Result, Batch>, end: NonNullable<typeof this.end>): void {
     const { tip, position, follows } = end;
-    const { batch, verdicts, outcomes, unpacked, onApplied } = tip.run(item, position);
+    const tried = whileCounting(() => tip.run(item, position));
+    const { batch, verdicts, outcomes, unpacked, onApplied } = tried;
     if (batch === null) {
       this.reset();
       // No entry will carry the verdicts, so they must not depend on one that may be lost.

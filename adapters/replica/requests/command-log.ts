@@ -4,7 +4,8 @@
  */
 import { validateNodeId } from '../../../lib/cluster-config.js';
 import type { NodeId } from '../../../lib/position.js';
-import { DecodeError, packTemporary, unpackList } from '../../codec/message-pack.js';
+import { packListApart } from '../../codec/flat-list.js';
+import { DecodeError, unpackList } from '../../codec/message-pack.js';
 import { partsOfAddress } from '../../rpc/address.js';
 import { logFormats, newestLogFormat } from '../formats.js';
 import type { Note } from '../state/notes.js';
@@ -18,7 +19,7 @@ export interface LoggedCommand {
   readonly requestId: RequestId | null;
   /** The command as its codec encodes it. */
   readonly command: Uint8Array;
-  /** Only `unpackBatch` sets it. Absent: the leader has not tried the command. */
+  /** Only `unpackBatch` and `markedItems` set it. Absent: the leader has not tried the command. */
   tried?: TriedCommand;
 }
 
@@ -105,8 +106,21 @@ export function packBatch(items: readonly LogItem[], mark?: TrialMark): Uint8Arr
     else if ('upgrade' in item) add(item.upgrade, null, false);
     else add(logFormats.expiry, null, true);
   }
-  if (mark) fields.push(markPrefix + [mark.digest, ...mark.failed].join(), null);
-  return new Uint8Array(packTemporary(fields));
+  if (mark) fields.push(markPrefix + textOf(mark), null);
+  return packListApart(fields);
+}
+
+function textOf({ digest, failed }: TrialMark): string {
+  return [digest, ...failed].join();
+}
+
+/** What `unpackBatch` makes of `packBatch(items, mark)`. */
+export function markedItems(items: readonly LogItem[], mark: TrialMark): readonly LogItem[] {
+  const copies = items.map((item) =>
+    'command' in item ? { requestId: item.requestId, command: item.command } : item,
+  );
+  noteTrial(copies, textOf(mark));
+  return copies;
 }
 
 /**

@@ -46,7 +46,8 @@ export class OwnWrites {
 
   /** Rejects with an OutcomeUnknown if this node stops, or stays behind for `timeoutMs`. */
   wait(requestId: RequestId, receiver: Receiver<null>): void {
-    const { scheduler } = this.options;
+    const { scheduler, replicated } = this.options;
+    if (this.waiting.size === 0 && replicated.hasApplied(requestId)) return receiver.resolve(null);
     this.waiting.add({ requestId, receiver, since: scheduler.now(), bound: Infinity });
     this.release();
     if (this.waiting.size === 0 || !this.checks.closed) return;

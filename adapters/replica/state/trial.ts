@@ -10,7 +10,7 @@ import type { PackedCommands, Tip, Tried } from '../../state-machine/trial.js';
 import type { MachineFork } from '../machine.js';
 import { Unlogged } from '../machine.js';
 import type { LogItem } from '../requests/command-log.js';
-import { packBatch } from '../requests/command-log.js';
+import { markedItems, packBatch } from '../requests/command-log.js';
 import type { ReplicatedState } from './replicated-state.js';
 
 type Bytes = Uint8Array;
@@ -59,7 +59,8 @@ export class ReplicaTip<Batch> implements Tip<LogItem, Bytes, Batch | Bytes> {
     if (commands === 0 && verdicts.size === 0) return { batch, verdicts };
     // Until a command has had an effect, a new cluster may still change its initial state.
     const mark = { failed, digest: state.hasData ? digest : null };
-    return { batch: packBatch(logged, mark), verdicts, outcomes };
+    const unpacked = { commands: markedItems(logged, mark), bytes: undefined };
+    return { batch: packBatch(logged, mark), verdicts, outcomes, unpacked };
   }
 }
 

@@ -37,6 +37,11 @@ export function counting<A, B, T>(step: (a: A, b: B) => T, a: A, b: B): T {
   }
 }
 
+/** Within `step`, `counting` need not replace anything. */
+export function whileCounting<T>(step: () => T): T {
+  return counting(step, null, null);
+}
+
 /** `direction` 1: a later time, and the highest random numbers. -1: the opposite. */
 export function inOtherWorld<T>(direction: 1 | -1, step: () => T): T {
   const [realDate, random] = [Date, Math.random.bind(Math)];
