@@ -4,6 +4,7 @@ import { Observable } from 'rxjs';
 import { turnScheduler } from '../clock/turn-scheduler.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { ConnectionLost } from '../errors.js';
+import { PendingMap } from '../state-machine/pending-map.js';
 import type { HistoryCheck } from './followed-history.js';
 import type { Failure, Protocol, Typed } from './protocol.js';
 import {
@@ -37,7 +38,7 @@ export class RequestManager<Request, Answer extends Typed> {
   isHeld = false;
   /** Bytes of the requests that wait for the end of the turn. */
   pendingBytes = 0;
-  private listeners = new Map<number, Listener<Answer>>();
+  private readonly listeners = new PendingMap<number, Listener<Answer>>();
   private unsent = new Map<number, Uint8Array>();
   private lastId = 0;
 
@@ -95,9 +96,8 @@ export class RequestManager<Request, Answer extends Typed> {
     if (!this.isOpen) return;
     this.isOpen = false;
     const { address } = this.options;
-    const listeners = [...this.listeners];
+    const listeners = this.listeners.takeAll();
     const unsentIds = new Set(this.unsent.keys());
-    this.listeners.clear();
     this.clear();
     for (const [id, listener] of listeners) {
       listener(new ConnectionLost(address, cause, !unsentIds.has(id)), id);
@@ -123,8 +123,6 @@ export class RequestManager<Request, Answer extends Typed> {
   /** Returns whether the request was sent. */
   cancel(id: number): boolean {
     this.listeners.delete(id);
-    // An old Map keeps removed entries until a full garbage collection: a third of the CPU time.
-    if (this.listeners.size === 0) this.listeners = new Map();
     this.pendingBytes -= this.unsent.get(id)?.length ?? 0;
     return !this.unsent.delete(id);
   }

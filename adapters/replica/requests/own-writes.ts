@@ -33,7 +33,7 @@ const checkMs = 250;
 
 export class OwnWrites {
   /** In the order of their answers. They count as pending requests, which limits them. */
-  private readonly waiting = new Set<Write>();
+  private waiting: Write[] = [];
   private checks = Subscription.EMPTY;
   private isAsking = false;
 
@@ -46,23 +46,28 @@ export class OwnWrites {
 
   /** Rejects with an OutcomeUnknown if this node stops, or stays behind for `timeoutMs`. */
   wait(requestId: RequestId, receiver: Receiver<null>): void {
-    const { scheduler, replicated } = this.options;
-    if (this.waiting.size === 0 && replicated.hasApplied(requestId)) return receiver.resolve(null);
-    this.waiting.add({ requestId, receiver, since: scheduler.now(), bound: Infinity });
-    this.release();
-    if (this.waiting.size === 0 || !this.checks.closed) return;
+    const { scheduler } = this.options;
+    const write = { requestId, receiver, since: scheduler.now(), bound: Infinity };
+    // Behind another write, it waits for the next applied entry.
+    if (this.waiting.push(write) === 1 || this.options.tracker.phase === 'ended') this.release();
+    if (this.waiting.length === 0 || !this.checks.closed) return;
     this.checks = interval(checkMs, scheduler).subscribe(() => this.check());
   }
 
   private release(): void {
     const { tracker, replicated, scheduler, timeoutMs } = this.options;
     const { id, appliedIndex } = tracker.current;
+    const hasEnded = tracker.phase === 'ended';
+    const lateSince = (): number => scheduler.now() - Math.max(timeoutMs, 4 * checkMs);
+    const ended: (readonly [Write, boolean])[] = [];
     for (const write of this.waiting) {
       const isApplied = appliedIndex >= write.bound || replicated.hasApplied(write.requestId);
-      const hasEnded = tracker.phase === 'ended';
-      const isLate = scheduler.now() - write.since >= Math.max(timeoutMs, 4 * checkMs);
-      if (!isApplied && !hasEnded && !isLate) return;
-      this.waiting.delete(write);
+      if (!isApplied && !hasEnded && write.since > lateSince()) break;
+      ended.push([write, isApplied]);
+    }
+    if (ended.length > 0) this.waiting = this.waiting.slice(ended.length);
+    if (this.waiting.length === 0) this.checks.unsubscribe();
+    for (const [write, isApplied] of ended) {
       if (isApplied) write.receiver.resolve(null);
       else {
         const cause = `${id} ${hasEnded ? 'has stopped' : 'is behind'} and has not applied it`;
@@ -70,14 +75,13 @@ export class OwnWrites {
         write.receiver.reject(new OutcomeUnknown(text));
       }
     }
-    this.checks.unsubscribe();
   }
 
   /** A full session table may have dropped a request id before this node looked for it. */
   private check(): void {
     this.release();
     const before = this.options.scheduler.now() - checkMs;
-    const slow = [...this.waiting].filter(
+    const slow = this.waiting.filter(
       ({ since, bound }) => since <= before && bound === Infinity,
     );
     if (this.isAsking || slow.length === 0) return;

@@ -8,6 +8,7 @@
  */
 import type { Receiver } from '../../clock/virtual-time.js';
 import { CommandFailed, OutcomeUnknown, Overloaded } from '../../errors.js';
+import { PendingMap } from '../../state-machine/pending-map.js';
 import type { OwnView } from '../duties/own-view.js';
 import type { Service } from '../machine.js';
 import { evictedBytes } from '../state/evicted-ids.js';
@@ -33,7 +34,7 @@ export function answerRepetitions(
 ): Service['write'] {
   const { replicated, machine } = node;
   /** The commands that are neither applied nor refused yet. `Admission` limits them. */
-  const pending = new Map<Key, PendingWrite>();
+  const pending = new PendingMap<Key, PendingWrite>();
 
   const check: Service['write'] = (request, receiver) => {
     const requestId = request.requestId as RequestId;
