@@ -72,7 +72,7 @@ export interface RelayLimits {
   readonly totalBufferedBytes: number;
   /**
    * The pace of a room: a frame counts once for each connection in it. Beyond it, the senders are
-   * paused, and lose nothing. Default 32 MiB. A program that floods many rooms still slows the
+   * paused, and lose nothing. Default 256 MiB. A program that floods many rooms still slows the
    * relay down, so keep it out with `admit`.
    */
   readonly roomBytesPerSecond: number;
@@ -90,7 +90,7 @@ export const defaultLimits: RelayLimits = {
   frameBytes: 64 << 10,
   bufferedBytes: 16 << 20,
   totalBufferedBytes: 256 << 20,
-  roomBytesPerSecond: 32 << 20,
+  roomBytesPerSecond: 256 << 20,
   admitMs: 10_000,
   pingMs: 15_000,
 };

@@ -5,7 +5,7 @@ import type { Command } from './commands.js';
 
 export const ids = ['a', 'b', 'c'];
 
-/** Node `a` leads. `addresses` has one for each of `ids`, and then that of the relay. */
+/** Node `a` has the callers. `addresses` has one for each of `ids`, and then that of the relay. */
 export interface NodeOptions {
   readonly id: string;
   readonly folder: string;

@@ -1,6 +1,6 @@
 /**
- * Measures the operator in `loop` beside hashicorp/raft. Each contender has three processes with
- * synced logs, and its callers run in the process of the leader. The contenders take turns,
+ * Measures `loop` and `replica` beside hashicorp/raft. Each contender has three processes with
+ * synced logs, and its callers run in the process of node `a`. The contenders take turns,
  * and after each round all three nodes must have applied each command.
  */
 import { join } from 'node:path';
@@ -28,28 +28,25 @@ interface Workload {
   readonly warmUp: number;
 }
 
+const doors: readonly Wiring[] = ['direct', 'scheduled', 'onLeader', 'onFollower'];
+
 const workloads: readonly Workload[] = [
-  { name: 'orders', kind: 'order', wirings: ['direct', 'packed'], inFlight: [256], warmUp: 10 },
+  { name: 'orders', kind: 'order', wirings: doors, inFlight: [256, 1], warmUp: 6 },
   {
     name: 'texts of 128 bytes',
     kind: 'text',
-    wirings: ['direct', 'packed', 'unannounced', 'relayed', 'floor'],
-    inFlight: [1, 16, 256],
-    warmUp: 20,
-  },
-  {
-    name: 'texts of 16 kB',
-    kind: 'largeText',
-    wirings: ['direct', 'packed'],
+    wirings: [...doors, 'relayed', 'floor'],
     inFlight: [256],
-    warmUp: 10,
+    warmUp: 6,
   },
+  { name: 'texts of 16 kB', kind: 'largeText', wirings: doors, inFlight: [256], warmUp: 3 },
 ];
 
 const wiringNames: Record<Wiring, string> = {
   direct: 'loop',
-  packed: 'loop with pack',
-  unannounced: 'loop without announceCommits',
+  scheduled: 'loop with turnScheduler',
+  onLeader: 'replica',
+  onFollower: 'replica on a follower',
   relayed: 'loop through the relay',
   floor: 'floor, without Raft',
 };
@@ -66,7 +63,7 @@ function ownSetup(wiring: Wiring): Setup {
 
 export const librariesPart: Part = {
   name: 'libraries',
-  about: 'the operator on three processes with synced logs, beside hashicorp/raft',
+  about: 'loop and replica on three processes with synced logs, beside hashicorp/raft',
   run: (context) =>
     inFolder(async (programs) => {
       const rivals = hashicorpSetups(programs, context);

@@ -1,17 +1,17 @@
-/** Ways to put the operator into `loop`, each with its log on disk. */
+/** Ways to run a node, each with its log on disk. */
 import { createServer } from 'node:http';
 import type { Observable } from 'rxjs';
 import { filter, firstValueFrom, ReplaySubject } from 'rxjs';
 import { webSocket } from 'rxjs/webSocket';
 import { WebSocket } from 'ws';
 import { clock, turnScheduler } from '../../adapters/clock/index.js';
-import type { Codec } from '../../adapters/codec/index.js';
-import { byteCodec, valueCodec } from '../../adapters/codec/index.js';
+import { valueCodec } from '../../adapters/codec/index.js';
 import { channelNetwork, subjectChannel } from '../../adapters/network/channel/channel-network.js';
 import {
   acceptPeers,
   websocketNetwork,
 } from '../../adapters/network/websocket/websocket-network.js';
+import { replica } from '../../adapters/reducer/replica.js';
 import type { StateMachine } from '../../adapters/state-machine/state-machine.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import { diskStore } from '../../adapters/storage/disk/disk-store.js';
@@ -22,39 +22,47 @@ import { ids } from './callers.js';
 import type { Command } from './commands.js';
 import { sizeOf } from './commands.js';
 
-type Counter<Batch> = StateMachine<number, Command, number, Batch>;
+type Counter = StateMachine<number, Command, number>;
 
-/** The methods of `valueCodec` use no `this`, so they can be `pack` and `unpack`. */
-interface BatchCodec {
-  readonly encode: (commands: readonly Command[]) => Uint8Array;
-  readonly decode: (bytes: Uint8Array) => readonly Command[];
-}
+const common = {
+  cluster: 'libraries',
+  commands: valueCodec<readonly Command[]>(),
+  snapshots: valueCodec<number>(),
+};
 
-const batches: BatchCodec = valueCodec<readonly Command[]>();
-
-const common = { cluster: 'libraries', commands: batches, snapshots: valueCodec<number>() };
-
-/** `turnScheduler` makes one entry of the commands of a turn. */
 const counting = {
   reducer: (size: number, command: Command) => ({ state: size + sizeOf(command), result: size }),
   initialState: 0,
-  scheduler: turnScheduler,
 };
 
-/** As in the guide: direct connections, and `valueCodec` for the log and the network. */
+/** As in the guide: default options, direct connections, and `valueCodec`. */
 export function direct(options: NodeOptions): Promise<CountingNode> {
-  return connected(options, stateMachine(counting), batches);
+  return connected(options, stateMachine(counting));
 }
 
-/** The state machine packs each batch once, and the log and the network take its bytes. */
-export function packed(options: NodeOptions): Promise<CountingNode> {
-  const machine = stateMachine({ ...counting, pack: batches.encode, unpack: batches.decode });
-  return connected(options, machine, byteCodec);
+/** Each command waits for the end of its turn, also a single one. */
+export function scheduled(options: NodeOptions): Promise<CountingNode> {
+  return connected(options, stateMachine({ ...counting, scheduler: turnScheduler }));
 }
 
-/** Followers learn of a commit with the next entry or heartbeat. hashicorp/raft also delays it. */
-export function unannounced(options: NodeOptions): Promise<CountingNode> {
-  return connected(options, stateMachine(counting), batches, { announceCommits: false });
+export function onLeader(options: NodeOptions): Promise<CountingNode> {
+  return replicated(options, 'a');
+}
+
+/** The callers are on `a`, which forwards their commands. */
+export function onFollower(options: NodeOptions): Promise<CountingNode> {
+  return replicated(options, 'b');
+}
+
+async function replicated(
+  { id, folder, addresses }: NodeOptions,
+  leader: string,
+): Promise<CountingNode> {
+  const nodes = Object.fromEntries(ids.map((each, at) => [each, addresses[at] ?? '']));
+  const priority = id === leader ? 2 : 1;
+  const node = replica({ ...counting, id, nodes, folder, priority, timeoutMs: 30_000 });
+  await firstValueFrom(node.leader$.pipe(filter((each) => each === leader)));
+  return { dispatch: (command) => node.dispatch(command), appliedSize: () => node.state };
 }
 
 /** As in the README and the tutorial: a `webSocket` of RxJS to the relay. */
@@ -69,23 +77,15 @@ export async function relayed({ id, folder, addresses }: NodeOptions): Promise<C
   return started(id, loop(core, adapters), machine);
 }
 
-async function connected<Batch>(
+async function connected(
   { id, folder, addresses }: NodeOptions,
-  machine: Counter<Batch>,
-  commands: Codec<Batch>,
-  config: Pick<RaftConfig, 'announceCommits'> = {},
+  machine: Counter,
 ): Promise<CountingNode> {
   const peers = (peer: string): string | undefined => addresses[ids.indexOf(peer)];
   const server = createServer().listen(Number(peers(id)?.split(':')[1]), '127.0.0.1');
-  const network = websocketNetwork({
-    ...common,
-    commands,
-    id,
-    peers,
-    sockets: acceptPeers(server),
-  });
-  const { recovered, storage } = await diskStore({ ...common, commands, folder, node: id });
-  const core = raft({ ...configOf(id), ...config, ...recovered });
+  const network = websocketNetwork({ ...common, id, peers, sockets: acceptPeers(server) });
+  const { recovered, storage } = await diskStore({ ...common, folder, node: id });
+  const core = raft({ ...configOf(id), ...recovered });
   const adapters = { clock: clock(), storage, network, stateMachine: machine.adapter };
   return started(id, loop(core, adapters), machine);
 }
@@ -94,10 +94,10 @@ function configOf(id: string): Pick<RaftConfig, 'id' | 'initialVoters' | 'priori
   return { id, initialVoters: ids, priority: id === 'a' ? 1 : 'never' };
 }
 
-async function started<Batch>(
+async function started(
   id: string,
   action$: Observable<Action>,
-  machine: Counter<Batch>,
+  machine: Counter,
 ): Promise<CountingNode> {
   const role$ = new ReplaySubject<Role>(1);
   // An error of the node has no handler, so it ends the process.

@@ -3,9 +3,9 @@ import { serveRounds } from './callers.js';
 import type { CommandKind } from './commands.js';
 import { createCommand } from './commands.js';
 import { floor } from './floor.js';
-import { direct, packed, relayed, unannounced } from './wirings.js';
+import { direct, onFollower, onLeader, relayed, scheduled } from './wirings.js';
 
-const wirings = { direct, packed, unannounced, relayed, floor };
+const wirings = { direct, scheduled, onLeader, onFollower, relayed, floor };
 
 export type Wiring = keyof typeof wirings;
 
