@@ -235,8 +235,13 @@ export function ownBytes(value: unknown): number {
 
 const notAscii = /[\x80-\uffff]/;
 
+/** From this length on, encoding a text is faster than searching it. */
+const longTextLength = 256;
+let encoded: Uint8Array | undefined;
+
 /** The length in UTF-8. */
 export function textBytes(text: string): number {
+  if (text.length >= longTextLength) return encodedBytes(text);
   let bytes = text.length;
   // The pattern recognizes long ASCII texts several times as fast as the loop.
   if (bytes > 16 && !notAscii.test(text)) return bytes;
@@ -245,6 +250,16 @@ export function textBytes(text: string): number {
     if (unit < 0x80) continue;
     // Each half of a surrogate pair counts for two of its four bytes.
     bytes += unit < 0x800 || (unit >= 0xd800 && unit < 0xe000) ? 1 : 2;
+  }
+  return bytes;
+}
+
+function encodedBytes(text: string): number {
+  let bytes = 0;
+  for (let at = 0; at < text.length;) {
+    const { read, written } = utf8.encodeInto(text.slice(at), (encoded ??= new Uint8Array(65_536)));
+    at += read;
+    bytes += written;
   }
   return bytes;
 }

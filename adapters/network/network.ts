@@ -19,6 +19,7 @@ import type { NetworkInput } from '../../lib/input.js';
 import type { Message } from '../../lib/message.js';
 import type { NodeId, Term } from '../../lib/position.js';
 import type { Codec } from '../codec/values.js';
+import { addFrameLimit } from '../codec/frame-limits.js';
 import { framesOf } from '../codec/messages.js';
 import type { PeerStreams } from './channel/streams.js';
 
@@ -64,6 +65,7 @@ export function networkOperator<C, S>(
         }
       });
       subscriber.add(transport.close);
+      subscriber.add(addFrameLimit(maxFrameBytes));
       const install$ = new Subject<InstallSnapshot<C, S>>();
       const term$ = new Subject<Term>();
       const sent$ = transfers(install$, (install) =>

@@ -70,7 +70,7 @@ export class RecentCommands {
   private isEnded = false;
   private readonly waiting = new Set<() => void>();
 
-  /** The bytes of the command must not change afterwards. */
+  /** The bytes of the command must not change until the next entry is added. */
   add({ term, index }: LogPosition, command: Uint8Array | null): void {
     let batch = this.batches.at(-1);
     if (batch?.index !== index) {
@@ -117,7 +117,7 @@ export class RecentCommands {
         LogIndex,
         Uint8Array | null,
       ];
-      this.add({ term, index }, command);
+      this.add({ term, index }, command && new Uint8Array(command));
     }
   }
 

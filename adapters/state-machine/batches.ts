@@ -4,6 +4,7 @@
  */
 import { positionedEntries } from '../../lib/entries.js';
 import type { Node } from '../../lib/node.js';
+import { lowestFrameLimit } from '../codec/frame-limits.js';
 import {
   copyIfBytes,
   copyToDecode,
@@ -22,7 +23,7 @@ import {
   sameKinds,
 } from '../codec/round-trip.js';
 import type { Codec } from '../codec/values.js';
-import { sizeOfValue } from '../codec/values.js';
+import { optionsOfValueCodec, sizeOfValue } from '../codec/values.js';
 import { errorMessage, NotApplied } from '../errors.js';
 import { asDecoded, copyCommand, copyPacked, maxCommandDepth } from './copy-command.js';
 import type {
@@ -52,8 +53,12 @@ export function withGuardedBatches<State, Command, Result, Batch, Data>(
     isOfRxraft: isTrusted(options.pack) && isTrusted(options.unpack),
     hasTrailer: settings.trailerBytes > 0,
   });
+  const { maxBatchBytes = limits.maxCommandBytes } = options.limits ?? {};
+  const batchRoom = (): number =>
+    Math.min(maxBatchBytes, lowestFrameLimit() / 4, packer.storedBytes / 2);
   return {
     ...settings,
+    ...(settings.scheduler === null && { batchRoom }),
     sizeOf,
     pack: (commands, arePlain = false) => packer.pack(commands, arePlain),
     unpack,
@@ -86,6 +91,8 @@ class Packer<Command, Batch> {
   /** The codec of the store, unless it is one of rxraft. */
   private stored: Codec<Batch> | undefined;
   private note: NewBatch;
+  /** The limit of the store's codec, if that is a `valueCodec`. */
+  storedBytes = Infinity;
 
   constructor(
     private readonly ownPack: ((commands: readonly Command[]) => Batch) | undefined,
@@ -96,6 +103,7 @@ class Packer<Command, Batch> {
   }
 
   onStore(codec: Codec<Batch> | undefined): void {
+    this.storedBytes = optionsOfValueCodec(codec)?.bytes ?? Infinity;
     if (codec === undefined || isTrustedCodec(codec)) return;
     this.stored = codec;
     this.note = { unpack: this.unpack, isPlain: !this.ownPack, checkedBy: [codec] };

@@ -256,6 +256,8 @@ export interface StateMachineSettings<State, Command, Result, Batch, Data> {
   readonly onEnd?: () => void;
   readonly limits: StateMachineLimits;
   readonly scheduler: SchedulerLike | null;
+  /** Further commands join a batch only within these bytes. Asked once for each batch. */
+  readonly batchRoom?: () => number;
   /** Asked before each entry of a list. True: `state$` emits the entries before it first. */
   readonly isBatchFull?: () => boolean;
   /** `initialState` and each loaded state are frozen, and the outcome of each command must be. */

@@ -8,6 +8,7 @@ import type { StateMachineInput } from '../../lib/input.js';
 import type { StatusLink } from '../../lib/node.js';
 import type { LogPosition, NodeId } from '../../lib/position.js';
 import type { Receiver } from '../clock/virtual-time.js';
+import { headerBytes } from '../codec/values.js';
 import { CommandTooLarge, RequestError, NotApplied, refusalError } from '../errors.js';
 import type { PreparedCommand, StateMachineSettings } from './options.js';
 import { byteLength } from './options.js';
@@ -37,6 +38,7 @@ export class Requests<State, Command, Result, Batch, Data> {
   private commands: Command[] = [];
   private pendingCommands: PendingRequest<Result>[] = [];
   private bytes = 0;
+  private room = Infinity;
   private arePlain = true;
   private pendingReads: PendingRequest<State>[] = [];
   private isHeld = false;
@@ -73,8 +75,11 @@ export class Requests<State, Command, Result, Batch, Data> {
     const request = this.admission.admit(bytes, receiver);
     if (request === null) return;
     const { maxBatchBytes, maxBatchCommands } = this.settings.limits;
-    if (this.bytes + bytes > maxBatchBytes || this.commands.length >= maxBatchCommands)
-      this.propose();
+    const { length } = this.commands;
+    if (length === 1) this.room = this.settings.batchRoom?.() ?? Infinity;
+    const total = this.bytes + bytes;
+    const isFull = total > maxBatchBytes || total + (length + 1) * headerBytes > this.room;
+    if (isFull || length >= maxBatchCommands) this.propose();
     this.commands.push(prepared.command);
     this.pendingCommands.push(request);
     this.bytes += bytes;

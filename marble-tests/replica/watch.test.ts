@@ -136,18 +136,19 @@ describe('recent commands', () => {
   });
 });
 
-it('recent commands are copied, and stay whole while their buffer grows and wraps around', () => {
+it('recent commands are copied after their entry, and stay whole while their buffer grows and wraps around', () => {
   const recent = new RecentCommands();
   const commandsAt = (index: number) => [
     new Uint8Array((index * 7919) % 3000).fill(index),
     null,
     new Uint8Array(),
   ];
+  let before: ReturnType<typeof commandsAt> = [];
   for (let index = 1; index <= 15_000; index += 1) {
-    for (const command of commandsAt(index)) {
-      recent.add({ term: 1, index }, command);
-      command?.fill(0);
-    }
+    const commands = commandsAt(index);
+    for (const command of commands) recent.add({ term: 1, index }, command);
+    for (const command of before) command?.fill(0);
+    before = commands;
     if (index % 3000 !== 0) continue;
     const textOf = (commands: CommandBatch['commands']) =>
       commands.map((each) => each && Buffer.from(each).toString('latin1')).join();

@@ -328,6 +328,7 @@ describe('the requests of a turn', () => {
 
   it('a command that is accepted without pack can be stored in the state (H12)', () => {
     const list = stateMachine({
+      limits: { maxBatchCommands: 1 },
       reducer: (state: readonly unknown[], each: unknown) => ({
         state: [...state, each],
         result: 1,
@@ -341,6 +342,7 @@ describe('the requests of a turn', () => {
       list.dispatch(command).catch(() => undefined);
       command = [command];
     }
+    list.requests.release();
     const taken = inputs.flatMap((each) => (each.type === 'proposed' ? each.commands : []));
     expect(taken.length).toBeGreaterThan(30);
     expect(() => valueCodec().encode({ list: { kept: taken.at(-1) } })).not.toThrow();
@@ -416,8 +418,9 @@ describe('the end of a proposal', () => {
     const { list, say, inputs } = playing();
     say(leads(1), apply(origin, marker(1)));
     const ends = Array.from({ length: 64 }, async (_, each) => list.dispatch(each));
+    await new Promise((resolve) => setImmediate(resolve));
     const proposed = inputs.flatMap((each) => (each.type === 'proposed' ? [each] : []));
-    expect(proposed).toHaveLength(64);
+    expect(proposed.flatMap(({ commands }) => commands.flat())).toHaveLength(64);
     proposed.forEach(({ proposal }, each) => say(accepted(proposal, at(2 + each, 1))));
     const entries = proposed.map(({ commands }) => entry(...(commands[0] as List)));
     say(apply(at(1, 1), ...entries));

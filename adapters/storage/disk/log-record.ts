@@ -16,7 +16,7 @@
  */
 import type { FileHandle } from 'node:fs/promises';
 import { open } from 'node:fs/promises';
-import { crc32 } from '../../codec/checksum.js';
+import { crc32 } from 'node:zlib';
 import { StoreError } from '../store.js';
 import { segmentPath } from './folder.js';
 
