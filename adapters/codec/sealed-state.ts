@@ -3,6 +3,7 @@
  * the program names one. So such a state is stored and sent sealed, and the state machine opens it.
  */
 import { shared } from '../shared.js';
+import type { ImmutableCollection } from './immutable.js';
 
 /** Plain data, so that each store and network can hold it. */
 export interface SealedState {
@@ -22,6 +23,15 @@ export const loadableStates = /* @__PURE__ */ shared(
 
 /** The data of snapshots that the user's own `save` has made, or the user's own `load` gets. */
 export const savedData = /* @__PURE__ */ shared('savedData', new WeakSet());
+
+/** The states that are sealed as they are, each with the collection that can open it. */
+export const sealsWith = /* @__PURE__ */ shared(
+  'sealsWith',
+  new WeakMap<object, ImmutableCollection>(),
+);
+
+/** The data of snapshots that were decoded in steps. It is sealed, or else frozen throughout. */
+export const largeStates = /* @__PURE__ */ shared('largeStates', new WeakSet());
 
 type Open = (sealed: SealedState) => unknown;
 

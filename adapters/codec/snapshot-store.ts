@@ -2,13 +2,14 @@
  * Stores snapshots in pieces, so that a large one is never in memory as a whole.
  *
  * The core and the log contain only `S`, a reference to a complete snapshot. In the store on disk,
- * `S` names a file. With `inlineSnapshots` and `encodedSnapshots`, which are for small states, `S`
- * contains the data itself.
+ * `S` names a file. With `inlineSnapshots` and `encodedSnapshots`, `S` contains the data itself.
  */
 import { crc32 } from './checksum.js';
 import { joinBytes } from './containers.js';
 import type { ImmutableCollection } from './immutable.js';
 import { isolated } from './isolation.js';
+import type { Steps } from './large-state.js';
+import { ChunksDecoder, chunksOf, encodeLarge, lengthOf } from './large-state.js';
 import { encodePieces, PiecesDecoder } from './pieces.js';
 import { snapshotCodec } from './state-codec.js';
 import type { Codec } from './values.js';
@@ -141,11 +142,11 @@ const lengthBytes = 4;
 export const inlineSnapshots: SnapshotStore<Uint8Array> = {
   create: () => {
     const parts: Uint8Array[] = [];
-    return collector(
-      parts,
-      (piece) => parts.push(lengthPrefix(piece), new Uint8Array(piece)),
-      joinBytes,
-    );
+    return {
+      write: async (piece) => void parts.push(lengthPrefix(piece), new Uint8Array(piece)),
+      finish: async () => joinBytes(parts),
+      abort: async () => void parts.splice(0),
+    };
   },
   async *read(snapshot, from = 0) {
     const view = new DataView(snapshot.buffer, snapshot.byteOffset, snapshot.byteLength);
@@ -177,22 +178,23 @@ function pieceCount(snapshot: Uint8Array): number {
   return count;
 }
 
-const chunkBytes = 256 << 10;
-
-/** `S` is the data itself. The codec encodes it as a whole for each transfer to another node. */
+/**
+ * `S` is the data itself, which the codec encodes for each transfer to another node. A `valueCodec`
+ * works on a large state in short steps, and any other codec in one.
+ */
 export function encodedSnapshots<S>(codec: Codec<S>): SnapshotStore<S> {
   const states = isolated(snapshotCodec(codec));
   const store: SnapshotStore<S> = {
     create: () => {
-      const parts: Uint8Array[] = [];
-      return collector(
-        parts,
-        (piece) => parts.push(new Uint8Array(piece)),
-        (all) => states.decode(joinBytes(all)),
-      );
+      const decoder = new ChunksDecoder(codec, states);
+      return {
+        write: async (piece) => decoder.add(new Uint8Array(piece)),
+        finish: async () => decoder.end(),
+        abort: async () => undefined,
+      };
     },
     async *read(snapshot, from = 0) {
-      yield* chunksOf(states.encode(snapshot), from);
+      yield* chunksOf([states.encode(snapshot)], from);
     },
     describe: (snapshot) => describeBytes(states.encode(snapshot)),
   };
@@ -200,6 +202,12 @@ export function encodedSnapshots<S>(codec: Codec<S>): SnapshotStore<S> {
   return Object.defineProperties(store, {
     $joinsPieces: { value: true },
     $outgoing: { value: (snapshot: S) => outgoingBytes(states.encode(snapshot)) },
+    $outgoingSteps: {
+      value: (snapshot: S) => {
+        const steps = encodeLarge(snapshot, codec);
+        return steps && outgoingParts(steps, () => outgoingOf(store, snapshot));
+      },
+    },
   });
 }
 
@@ -219,14 +227,32 @@ export function outgoingOf<S>(store: SnapshotStore<S>, snapshot: S): OutgoingSna
   return { digest, bytes, read: (from) => store.read(snapshot, from) };
 }
 
-function outgoingBytes(bytes: Uint8Array): OutgoingSnapshot {
-  return { ...describeBytes(bytes), read: (from) => chunksOf(bytes, from) };
+/** `outgoingOf` in steps, for a large state. Null for any other snapshot. */
+export function outgoingStepsOf<S>(
+  store: SnapshotStore<S>,
+  snapshot: S,
+): Steps<OutgoingSnapshot> | null {
+  const encoding = store as { $outgoingSteps?(snapshot: S): Steps<OutgoingSnapshot> | null };
+  return encoding.$outgoingSteps?.(snapshot) ?? null;
 }
 
-export function* chunksOf(bytes: Uint8Array, from = 0): Generator<Uint8Array> {
-  for (let at = from * chunkBytes; at < bytes.length; at += chunkBytes) {
-    yield bytes.subarray(at, at + chunkBytes);
+function outgoingBytes(bytes: Uint8Array): OutgoingSnapshot {
+  return { ...describeBytes(bytes), read: (from) => chunksOf([bytes], from) };
+}
+
+function* outgoingParts(
+  steps: Steps<Uint8Array[] | null>,
+  inOneStep: () => OutgoingSnapshot,
+): Steps<OutgoingSnapshot> {
+  const parts = yield* steps;
+  if (parts === null) return inOneStep();
+  let checksum = 0;
+  for (const chunk of chunksOf(parts)) {
+    checksum = crc32(chunk, checksum);
+    yield;
   }
+  const bytes = lengthOf(parts);
+  return { digest: digestOfEncoded(bytes, checksum), bytes, read: (from) => chunksOf(parts, from) };
 }
 
 function describeBytes(bytes: Uint8Array): { digest: string; bytes: number } {
@@ -236,18 +262,6 @@ function describeBytes(bytes: Uint8Array): { digest: string; bytes: number } {
 /** The digest of `encodedSnapshots`, from the length and the CRC-32 of the joined pieces. */
 export function digestOfEncoded(length: number, checksum: number): string {
   return `${length}-${checksum}`;
-}
-
-function collector<S>(
-  parts: Uint8Array[],
-  write: (piece: Uint8Array) => void,
-  finish: (parts: readonly Uint8Array[]) => S,
-): SnapshotWriter<S> {
-  return {
-    write: async (piece) => write(piece),
-    finish: async () => finish(parts),
-    abort: async () => void parts.splice(0),
-  };
 }
 
 export function lengthPrefix(piece: Uint8Array): Uint8Array {

@@ -1,7 +1,7 @@
 /**
  * As the codec of snapshots, `valueCodec()` takes each state that `replica()` takes. Plain values
  * keep their bytes. Other states, such as those with a Map, are one of the `heads` and the
- * list of their pieces.
+ * list of their pieces. So are the large ones that `large-state.ts` encodes.
  */
 import { joinBytes, noImmutable } from './containers.js';
 import type { ImmutableCollection } from './immutable.js';
@@ -14,22 +14,32 @@ import { encodePieces, PiecesDecoder } from './pieces.js';
 import { isObject } from './realms.js';
 import { aBuffer, validateForSnapshot } from './restorable.js';
 import type { SealedState } from './sealed-state.js';
-import { isSealed, loadableStates, offerSeal, savedData, sealedIfOffered } from './sealed-state.js';
+import {
+  isSealed,
+  loadableStates,
+  offerSeal,
+  savedData,
+  sealedIfOffered,
+  sealsWith,
+} from './sealed-state.js';
 import type { Codec } from './values.js';
 import { isRefusal, optionsOfValueCodec, refusal } from './values.js';
 
 /** MessagePack never uses this byte. */
 const marker = 0xc1;
 
-const heads = {
+export const heads = {
   open: [marker, 0],
   sealed: [marker, 1],
   /** An older node would give a sealed state to the user's `load`. It can't decode this one. */
   saved: [marker, 0, marker],
 };
 
-const headOf = (bytes: Uint8Array): readonly number[] =>
-  bytes[1] !== 0 ? heads.sealed : bytes[2] === marker ? heads.saved : heads.open;
+/** Null for a plain value. */
+export function headOf(bytes: Uint8Array): readonly number[] | null {
+  if (bytes[0] !== marker) return null;
+  return bytes[1] !== 0 ? heads.sealed : bytes[2] === marker ? heads.saved : heads.open;
+}
 
 /**
  * Lets a `valueCodec` take each state that `replica()` takes, within its limits. Returns any other
@@ -121,6 +131,7 @@ export function unseal(sealed: SealedState, immutable: ImmutableCollection | nul
 /** Returns the data. A copy that is opened from its seal gets the same offer. */
 export function offerSealOf<T>(data: T, immutable: ImmutableCollection | null, sealOf: SealOf): T {
   if (immutable === null || typeof data !== 'object' || data === null) return data;
+  if (sealOf === seal) sealsWith.set(data, immutable);
   offerSeal(
     data,
     () => sealOf(data, immutable),
@@ -132,7 +143,7 @@ export function offerSealOf<T>(data: T, immutable: ImmutableCollection | null, s
 export type SealOf = (data: unknown, immutable: ImmutableCollection) => SealedState | undefined;
 
 /** The user's own `load` expects a Uint8Array for a Buffer. */
-function takesBuffers(data: unknown): boolean {
+export function takesBuffers(data: unknown): boolean {
   return ArrayBuffer.isView(data) || savedData.has(data as object);
 }
 
@@ -154,7 +165,7 @@ function encodeState(state: unknown, options: PiecesOptions, head: readonly numb
 
 function decodeState(bytes: Uint8Array, options: PiecesOptions): unknown {
   const decoder = new PiecesDecoder(options, false);
-  for (const piece of unpackList(bytes.subarray(headOf(bytes).length), { depth: 1 })) {
+  for (const piece of unpackList(bytes.subarray(headOf(bytes)?.length), { depth: 1 })) {
     if (!(piece instanceof Uint8Array)) throw new DecodeError('expected bytes');
     decoder.add(piece);
   }

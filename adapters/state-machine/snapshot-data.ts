@@ -1,13 +1,18 @@
 /** Converts the state to the data of a snapshot and back. Later commands can't change that data. */
+import { endWith, firstValueFrom, ignoreElements, map, takeUntil } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
+import { inTurns } from '../clock/in-turns.js';
+import { currentScheduler } from '../clock/turn-scheduler.js';
 import { estimateSize } from '../codec/estimate-size.js';
+import type { ForStateMachine } from '../codec/for-state-machine.js';
 import { freeze, freezeState, isChangeInPlace } from '../codec/freeze.js';
 import type { ImmutableCollection } from '../codec/immutable.js';
 import { findImmutable, immutableIn } from '../codec/immutable.js';
 import { copyToDecode } from '../codec/isolation.js';
+import { unsealLarge } from '../codec/large-state.js';
 import { classWithMethods } from '../codec/lost-class.js';
 import { isObject, isPromise, isRecord } from '../codec/realms.js';
-import { isSealed, loadableStates, savedData } from '../codec/sealed-state.js';
+import { isSealed, largeStates, loadableStates, savedData } from '../codec/sealed-state.js';
 import { inPieces, isSnapshotFile, storeOfSaveAndLoad } from '../codec/snapshot-store.js';
 import type { SealOf } from '../codec/state-codec.js';
 import { offerSealOf, seal, sealSaved, unseal } from '../codec/state-codec.js';
@@ -35,24 +40,42 @@ export function withSnapshotData<State, Command, Result, Batch, Data>(
     store !== undefined && (store.createForDigest === undefined || isSnapshotFile(data));
   const sizeOf = (data: Data): number =>
     store && isInPieces(data) ? store.describe(data).bytes : sizeOfData(data);
-  const settings = { ...given, sizeOfSnapshot: options.sizeOfSnapshot ?? sizeOf };
+  let offered: ForStateMachine | undefined;
+  const prepared = <T>(data: T): T | Promise<T> =>
+    offered?.prepareSnapshot?.(data)?.then(() => data) ?? data;
+  const settings: typeof given = {
+    ...given,
+    sizeOfSnapshot: options.sizeOfSnapshot ?? sizeOf,
+    onStore: (offer) => {
+      offered = offer;
+      given.onStore?.(offer);
+    },
+  };
   const { initialState } = settings;
   let search: { readonly found: ImmutableCollection | null } | undefined;
   const immutable = (): ImmutableCollection | null =>
     (search ??= { found: immutableIn(initialState) }).found;
-  if (options.save && !store) return withOwnData(settings, immutable);
+  if (options.save && !store) return withOwnData(settings, immutable, prepared);
   try {
     freezeState(initialState);
   } catch (error) {
     throw new ConfigError('initialState', errorMessage(error));
   }
+  const scheduler = currentScheduler();
   const pieces = store && inPieces<State, Data>(store, immutable, true);
   // The casts match the default of the type parameter: Data is the state.
   const save: typeof settings.save = (state) =>
-    pieces ? pieces.save(state) : (offerSealOf(state, immutable(), seal) as unknown as Data);
+    pieces
+      ? pieces.save(state)
+      : prepared(offerSealOf(state, immutable(), seal) as unknown as Data);
   const load: typeof settings.load = (data) => {
     if (pieces && isInPieces(data)) return pieces.load(data);
-    return freeze(stateOf(opened(data, immutable), initialState) as State);
+    const checked = (state: unknown): State => stateOf(state, initialState) as State;
+    if (!largeStates.has(data as object)) return freeze(checked(opened(data, immutable)));
+    if (!isSealed(data)) return checked(opened(data, immutable));
+    const steps = unsealLarge(data, { immutable: immutable() });
+    const end$ = machine.appliedIndex$.pipe(ignoreElements(), endWith(null));
+    return firstValueFrom(inTurns(steps, scheduler).pipe(map(checked), takeUntil(end$)));
   };
   const machine = observedMachineOf({ ...settings, save, load, isFrozen: true });
   const opensSeals = (): boolean => immutable() !== null;
@@ -69,14 +92,15 @@ export function withSnapshotData<State, Command, Result, Batch, Data>(
 function withOwnData<State, Command, Result, Batch, Data>(
   settings: StateMachineSettings<State, Command, Result, Batch, Data>,
   immutable: () => ImmutableCollection | null,
+  prepared: <T>(data: T) => T | Promise<T>,
 ): StateMachine<State, Command, Result, Batch, Data> {
   let hasFrozen = false;
   const keep = (part: object): void => {
     hasFrozen = true;
     freeze(part);
   };
-  const onSaved = (saved: Data | undefined): Data | undefined =>
-    offerSealOf(asSaved(detach(saved, keep)), immutable(), sealIfNeeded);
+  const onSaved = (saved: Data | undefined): Data | undefined | Promise<Data | undefined> =>
+    prepared(offerSealOf(asSaved(detach(saved, keep)), immutable(), sealIfNeeded));
   return observedMachineOf<State, Command, Result, Batch, Data>({
     ...settings,
     reducer: (state, command, at) => {
@@ -118,10 +142,16 @@ function changedSnapshot(error: unknown): ReducerVersionError {
 }
 
 /** Adds no microtask to a promise or another thenable. Its user must call only `then`, once. */
-function mapResult<T>(result: T | Promise<T>, convert: (value: T) => T): T | Promise<T> {
+function mapResult<T>(
+  result: T | Promise<T>,
+  convert: (value: T) => T | Promise<T>,
+): T | Promise<T> {
   if (!isPromise(result)) return convert(result);
   const then = (use: (value: T) => void, fail: (error: unknown) => void): unknown =>
-    result.then((value) => use(convert(value)), fail);
+    result.then((value) => {
+      const converted = convert(value);
+      return isPromise(converted) ? converted.then(use, fail) : use(converted);
+    }, fail);
   return { then } as Promise<T>;
 }
 

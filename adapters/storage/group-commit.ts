@@ -140,6 +140,9 @@ export function storeOf<C, S, Stored>(options: {
   const write = (actions: readonly StorageAction<C, S>[]): Promise<void> => {
     if (closed) throw new StoreError('failed', where, 'the store is closed: open a new one');
     isWrittenByHand ??= (actions[0] as FirstWrite).startedFrom === undefined;
+    return encoder.prepare(actions)?.then(() => encodeAndWrite(actions)) ?? encodeAndWrite(actions);
+  };
+  const encodeAndWrite = (actions: readonly StorageAction<C, S>[]): Promise<void> => {
     try {
       return options.write(encoder.encode(actions));
     } catch (cause) {
@@ -181,6 +184,8 @@ export function storeOf<C, S, Stored>(options: {
   }
   offerToStateMachine(recovered, {
     commands,
+    prepareSnapshot: (data) =>
+      used && !closed ? options.snapshots.prepare?.(data as S) : undefined,
     marks: { saved: marks.saved, note: (...note) => used && !closed && marks.note(...note) },
   });
   const erasing = erase && {

@@ -9,6 +9,12 @@ import { warnOfUnsavedState } from '../errors.js';
 
 export interface SnapshotEncoding<S, Stored> {
   encode(data: S): Stored;
+  /**
+   * Does the work of the next `encode` of a large state in short steps. Returns undefined if there
+   * is no such work.
+   */
+  prepare?(data: S): Promise<void> | undefined;
+  isPrepared?(data: S): boolean;
   /** Whether the log in the store has this position. */
   isInLog(position: LogPosition): boolean;
 }
@@ -19,6 +25,18 @@ export class SnapshotEncoder<S, Stored> {
   private hasWarned = false;
 
   constructor(private readonly encoding: SnapshotEncoding<S, Stored>) {}
+
+  /** Call it before `encode`. Returns a promise if a large state has yet to be prepared. */
+  prepare<C>(actions: readonly StorageAction<C, S>[]): Promise<unknown> | undefined {
+    const { encoding } = this;
+    let all: Promise<unknown> | undefined;
+    for (const { snapshot } of actions) {
+      if (!snapshot || encoding.isPrepared?.(snapshot.data) === true) continue;
+      const prepared = encoding.prepare?.(snapshot.data);
+      if (prepared !== undefined) all = Promise.all([all, prepared]);
+    }
+    return all;
+  }
 
   /** Throws for a snapshot that can't be encoded, unless the log has all that it covers. */
   encode<C>(actions: readonly StorageAction<C, S>[]): StorageAction<C, Stored>[] {

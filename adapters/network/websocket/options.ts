@@ -59,7 +59,7 @@ export interface WebsocketNetworkOptions<C, S> {
   /** Where others reach this node, as `host:port`. It tells its peers. Default: it does not. */
   readonly address?: string | undefined;
   readonly commands: Codec<C>;
-  /** Where snapshots are read and stored. `encodedSnapshots(codec)` is enough for small ones. */
+  /** Where snapshots are read and stored. `encodedSnapshots(codec)` sends the state itself. */
   readonly snapshots: SnapshotStore<S>;
   /** The connections that peers open: see `acceptPeers`. Its error is the network's. */
   readonly sockets: Observable<PeerSocket>;

@@ -13,8 +13,10 @@ import {
   defer,
   ignoreElements,
   Observable,
+  of,
   switchMap,
   takeWhile,
+  tap,
   throwError,
   timeout,
   timer,
@@ -23,6 +25,7 @@ import * as v from 'valibot';
 import type { WebSocket } from 'ws';
 import type { Term } from '../../../lib/position.js';
 import type { Snapshot } from '../../../lib/snapshot.js';
+import { inTurns } from '../../clock/in-turns.js';
 import { crc32 } from '../../codec/checksum.js';
 import { fieldsOf, naturalOf, packSnapshot, unpackSnapshot } from '../../codec/entries.js';
 import { DecodeError, pack, unpackList } from '../../codec/message-pack.js';
@@ -38,6 +41,7 @@ import {
   isFileDigest,
   isSnapshotLost,
   outgoingOf,
+  outgoingStepsOf,
 } from '../../codec/snapshot-store.js';
 import type { InstallSnapshot } from '../network.js';
 import { backoffMs } from '../network.js';
@@ -64,7 +68,7 @@ export function transferSnapshot<C, S>(
   settings: Settings<C, S>,
   onUnsendable?: (error: unknown) => void,
 ): Observable<never> {
-  const { maxSnapshotBytes, peers, report, scheduler, snapshots, stallTimeoutMs: each } = settings;
+  const { peers, report, scheduler, stallTimeoutMs: each } = settings;
   const { to, snapshot } = install;
   const onStalled = (): Observable<never> =>
     throwError(() => new Error(`no progress for ${each} ms`));
@@ -72,22 +76,16 @@ export function transferSnapshot<C, S>(
     const address = peers(to);
     if (to === settings.id) throw new Error('the receiver is this node');
     if (address === undefined) throw new Error('its address is not known');
-    let outgoing: OutgoingSnapshot;
-    try {
-      outgoing = outgoingOf(snapshots, snapshot.data);
-      const { bytes } = outgoing;
-      if (bytes > maxSnapshotBytes) {
-        throw new Error(`it has ${bytes} bytes, and maxSnapshotBytes is ${maxSnapshotBytes}`);
-      }
-    } catch (error) {
-      onUnsendable?.(error);
-      throw error;
-    }
-    return dial(to, address, 'snapshot', settings).pipe(
-      switchMap(({ socket }) => upload(socket, install, outgoing, settings)),
+    return encode(snapshot.data, settings).pipe(
+      tap({ error: (error: unknown) => onUnsendable?.(error) }),
+      switchMap((outgoing) =>
+        dial(to, address, 'snapshot', settings).pipe(
+          switchMap(({ socket }) => upload(socket, install, outgoing, settings)),
+          timeout({ each, scheduler, with: onStalled }),
+        ),
+      ),
     );
   }).pipe(
-    timeout({ each, scheduler, with: onStalled }),
     takeWhile((isDone) => !isDone),
     catchError((error: unknown) => {
       if (isSnapshotLost(error)) throw error;
@@ -95,6 +93,22 @@ export function transferSnapshot<C, S>(
       return timer(backoffMs(Infinity, settings), scheduler);
     }),
     ignoreElements(),
+  );
+}
+
+/** Emits at once, unless the snapshot is a large state. Errors if it can't be sent. */
+function encode<C, S>(
+  data: S,
+  { maxSnapshotBytes, scheduler, snapshots }: Settings<C, S>,
+): Observable<OutgoingSnapshot> {
+  return defer(() => {
+    const steps = outgoingStepsOf(snapshots, data);
+    return steps === null ? of(outgoingOf(snapshots, data)) : inTurns(steps, scheduler);
+  }).pipe(
+    tap(({ bytes }) => {
+      if (bytes <= maxSnapshotBytes) return;
+      throw new Error(`it has ${bytes} bytes, and maxSnapshotBytes is ${maxSnapshotBytes}`);
+    }),
   );
 }
 

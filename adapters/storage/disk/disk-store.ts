@@ -107,8 +107,9 @@ export function diskStore(
  * had run on it. It stays true until a node on that folder has caught up.
  *
  * With the codec `snapshots`, the store saves and recovers the state itself, so it fits each
- * network, `customReplica` and a room. It encodes a state in one step, and later writes wait for
- * its file. If the codec throws, the store warns, and keeps the log instead.
+ * network, `customReplica` and a room. A `valueCodec` encodes a large state in short steps, while
+ * commands go on, and recovers it frozen. Any other codec works in one step, and later writes wait
+ * for its file. If the codec throws, the store warns, and keeps the log instead.
  *
  * @example
  * ```ts
@@ -137,7 +138,7 @@ export function diskStore<C, S = SnapshotFile>(
  * opened or is not complete (see `StoreFault`), and leaves the data unchanged.
  *
  * Without the codec `snapshots`, a snapshot is a file that `saveAndLoad` writes in pieces. That
- * suits large states, but only `websocketNetwork` can send such a file.
+ * needs the least memory, but only `websocketNetwork` can send such a file.
  */
 export function diskStore<C>(options: WithId<DiskStoreOptions<C>>): Promise<DiskStore<C>>;
 export async function diskStore<C, S>(
@@ -244,6 +245,8 @@ async function openStore<C, S>(
     recovered: { ...recovered, snapshot: saved },
     snapshots: {
       encode: (data) => snapshots.encodeState(data),
+      prepare: (data) => snapshots.prepare(data),
+      isPrepared: (data) => snapshots.isPrepared(data),
       isInLog: (position) => log.has(position),
     },
     write: async (actions) => {

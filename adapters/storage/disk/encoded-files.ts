@@ -2,20 +2,25 @@
  * Snapshots whose data is the state itself. The store encodes the state into a file, and its log
  * notes by which codec. Data that is a `SnapshotFile` stays the name of a file that the user wrote.
  */
+import { firstValueFrom, ReplaySubject, takeUntil } from 'rxjs';
 import type { StorageAction } from '../../../lib/action.js';
 import type { Snapshot } from '../../../lib/snapshot.js';
-import { joinBytes } from '../../codec/containers.js';
+import { inTurns } from '../../clock/in-turns.js';
+import { currentScheduler } from '../../clock/turn-scheduler.js';
+import type { Steps } from '../../codec/large-state.js';
+import { ChunksDecoder, chunksOf, encodeLarge } from '../../codec/large-state.js';
+import { isObject } from '../../codec/realms.js';
 import type {
   OutgoingSnapshot,
   SnapshotStore,
   SnapshotWriter,
 } from '../../codec/snapshot-store.js';
 import {
-  chunksOf,
   encodedSnapshots,
   isFileDigest,
   isSnapshotFile,
   outgoingOf,
+  outgoingStepsOf,
   writeSnapshot,
 } from '../../codec/snapshot-store.js';
 import { snapshotCodec } from '../../codec/state-codec.js';
@@ -30,12 +35,16 @@ import { SnapshotFiles } from './snapshot-files.js';
 
 export type FileOrBytes = SnapshotFile | Uint8Array;
 
-/** Encoding a larger state can block a leader for as long as an election timeout. */
+/** Encoding a larger state in one step can block a leader for as long as an election timeout. */
 const largeBytes = 32 << 20;
 
 /** As a `SnapshotStore`, for `saveAndLoad` and `websocketNetwork`, it takes both kinds of data. */
 export class EncodedFiles<S> extends SnapshotFiles {
   private readonly states: SnapshotStore<S>;
+  /** The file that `prepare` has written for a state. Null: it is encoded in one step. */
+  private readonly prepared = new WeakMap<object, LoggedFile | null>();
+  private readonly scheduler = currentScheduler();
+  private readonly closed$ = new ReplaySubject<void>(1);
   private hasWarned = false;
 
   constructor(
@@ -68,14 +77,39 @@ export class EncodedFiles<S> extends SnapshotFiles {
     return isSnapshotFile(data) ? null : outgoingOf(this.states, data);
   }
 
+  /** See `outgoingStepsOf`. */
+  $outgoingSteps(data: S): Steps<OutgoingSnapshot> | null {
+    return isSnapshotFile(data) ? null : outgoingStepsOf(this.states, data);
+  }
+
+  /** See `SnapshotEncoding`. Rejects with a StoreError. */
+  prepare(data: S): Promise<void> | undefined {
+    if (!isObject(data) || isSnapshotFile(data)) return undefined;
+    const steps = encodeLarge(data, this.given ?? valueCodec<S>());
+    return steps === null ? void this.prepared.set(data, null) : this.writeLarge(data, steps);
+  }
+
+  isPrepared(data: S): boolean {
+    return this.prepared.has(data as object);
+  }
+
+  override close(): Promise<void> {
+    this.closed$.next();
+    return super.close();
+  }
+
   encodeState(data: S): FileOrBytes {
     if (isSnapshotFile(data)) return data;
+    const file = this.prepared.get(data as object);
+    // The next snapshot deletes the file, so it serves only once.
+    this.prepared.delete(data as object);
+    if (file) return file;
     const bytes = copyOfBytes(this.codecOf(this.given).encode(data));
     if (bytes.length > largeBytes && !this.hasWarned) {
       this.hasWarned = true;
       console.warn(
         `rxraft: the snapshot in ${this.where} has ${bytes.length >> 20} MiB. Encoding it in one ` +
-          'step can cause elections: use saveAndLoad on a websocketNetwork, or replica()',
+          'step can cause elections: use valueCodec() as snapshots, or replica()',
       );
     }
     return bytes;
@@ -103,20 +137,34 @@ export class EncodedFiles<S> extends SnapshotFiles {
     if (codec === 'given' && this.given === undefined) {
       throw new StoreError('version', this.where, `its snapshot is an encoded state: ${hint}`);
     }
-    const pieces: Uint8Array[] = [];
-    for await (const piece of raw ? [raw] : super.read(snapshot.data)) pieces.push(piece);
-    try {
-      const states = this.codecOf(codec === 'default' ? undefined : this.given);
-      return { ...snapshot, data: states.decode(joinBytes(pieces)) };
-    } catch (cause) {
-      const text = `its snapshot can't be decoded (${errorMessage(cause)}): ${hint}`;
-      throw new StoreError('version', this.where, text, { cause });
+    const given = codec === 'default' ? undefined : this.given;
+    const decoder = new ChunksDecoder(given ?? valueCodec<S>(), this.codecOf(given));
+    const decoding = <T>(step: () => T): T => {
+      try {
+        return step();
+      } catch (cause) {
+        const text = `its snapshot can't be decoded (${errorMessage(cause)}): ${hint}`;
+        throw new StoreError('version', this.where, text, { cause });
+      }
+    };
+    for await (const piece of raw ? [raw] : super.read(snapshot.data)) {
+      decoding(() => decoder.add(piece));
     }
+    return { ...snapshot, data: decoding(() => decoder.end()) };
+  }
+
+  private async writeLarge(data: object, steps: Steps<Uint8Array[] | null>): Promise<void> {
+    const parts$ = inTurns(steps, this.scheduler).pipe(takeUntil(this.closed$));
+    const parts = await firstValueFrom(parts$, { defaultValue: null });
+    this.prepared.set(data, parts && (await this.writeFile(parts)));
   }
 
   private async fileOf(data: FileOrBytes): Promise<LoggedFile> {
-    if (!(data instanceof Uint8Array)) return data;
-    const file = await writeSnapshot<SnapshotFile>(chunksOf(data), this);
+    return data instanceof Uint8Array ? this.writeFile([data]) : data;
+  }
+
+  private async writeFile(parts: readonly Uint8Array[]): Promise<LoggedFile> {
+    const file = await writeSnapshot<SnapshotFile>(chunksOf(parts), this);
     return { ...file, codec: this.given === undefined ? 'default' : 'given' };
   }
 
