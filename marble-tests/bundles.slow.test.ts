@@ -99,7 +99,6 @@ describe('a page with a room', () => {
   });
 
   it.each([
-    'reducer/memory/heap-admission',
     'replica/duties/address-book',
     'replica/duties/administration',
     'replica/duties/history-naming',
@@ -114,10 +113,11 @@ describe('a page with a room', () => {
     'replica/file/snapshot-check',
     'replica/recent-commands',
     'replica/start/rules',
-    'replica/state/budget',
     'replica/state/committed-log',
     'replica/watch',
     'server/host',
+    'state-machine/memory/budget',
+    'state-machine/memory/heap-admission',
   ])('has nothing of %s', (name) => {
     const file = `adapters/${name}.ts`;
     expect(existsSync(`${root}/${file}`)).toBe(true);

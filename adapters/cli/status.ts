@@ -7,7 +7,7 @@ import { distantConnectMs, isAccessFault } from '../rpc/node-connection.js';
 import { isOlder, oldestRelease, release } from '../replica/formats.js';
 import type { PendingWork } from '../replica/node-status.js';
 import type { NodeStatus } from '../replica/protocol.js';
-import type { MemberLimit } from '../replica/state/budget.js';
+import type { MemberLimit } from '../state-machine/memory/budget.js';
 import { stripControlChars, table, wrapped } from '../codec/text.js';
 import { limitText, unevenLimit } from '../server/monitoring/lowest-limit.js';
 import { isSameProcess } from '../server/monitoring/safety.js';

@@ -2,7 +2,7 @@
 import { expect, it, vi } from 'vitest';
 import { textCodec, valueCodec } from '../../adapters/codec/values.js';
 import { codecsOf } from '../../adapters/reducer/codecs.js';
-import { heapLimit } from '../../adapters/reducer/memory/heap-admission.js';
+import { heapLimit } from '../../adapters/state-machine/memory/heap-admission.js';
 import { ReducerMachine } from '../../adapters/reducer/machine.js';
 import { admissionError } from '../replica/admission-error.js';
 

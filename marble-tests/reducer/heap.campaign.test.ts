@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { build } from 'esbuild';
 import { expect, it } from 'vitest';
-import { oldGenerationLimit } from '../../adapters/reducer/memory/heap.js';
+import { oldGenerationLimit } from '../../adapters/state-machine/memory/heap.js';
 import { freeAddresses } from '../free-addresses.js';
 
 /** A compiler thread can keep garbage alive. */
@@ -78,7 +78,7 @@ it('the computed size of a state is its heap after a restore, within 25 %', asyn
   const program = `
     import { List, OrderedMap, OrderedSet } from 'immutable';
     import { encodePieces, PiecesDecoder } from './adapters/codec/pieces.js';
-    import { Tally } from './adapters/reducer/memory/state-bytes.js';
+    import { Tally } from './adapters/state-machine/memory/state-bytes.js';
     const list = (length, item) => Array.from({ length }, (_, n) => item(n));
     const pairs = (length) => list(length, (n) => ['k' + n, n]);
     const wide = {};

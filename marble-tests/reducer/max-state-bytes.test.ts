@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { StateLimit } from '../../adapters/reducer/memory/state-limit.js';
-import { StateSize } from '../../adapters/reducer/memory/state-size.js';
+import { StateSize } from '../../adapters/state-machine/memory/state-size.js';
 import type { Replica } from '../../adapters/reducer/replica.js';
 import { replica, StateFull } from '../../adapters/reducer/replica.js';
 import { freeAddresses } from '../free-addresses.js';

@@ -33,8 +33,8 @@ import type { NodeView } from '../node-view.js';
 import type { Connect } from '../peers.js';
 import { statusOf } from '../peers.js';
 import { holdWrites } from '../requests/held-writes.js';
-import type { Capacity, MemberLimit } from '../state/budget.js';
-import { lowestOf, remedyFor, sizeText } from '../state/budget.js';
+import type { Capacity, MemberLimit } from '../../state-machine/memory/budget.js';
+import { lowestOf, remedyFor, sizeText } from '../../state-machine/memory/budget.js';
 import type { TrackedStatus } from '../status.js';
 import { onEach } from './duty.js';
 

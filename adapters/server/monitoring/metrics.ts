@@ -14,7 +14,7 @@ import type { Batch } from '../../replica/operators/unloading.js';
 import type { Failure } from '../../rpc/protocol.js';
 import { isCertain, isFailure } from '../../rpc/protocol.js';
 import type { SnapshotFile } from '../../storage/disk/disk-store.js';
-import type { Budget } from '../../replica/state/budget.js';
+import type { Budget } from '../../state-machine/memory/budget.js';
 import type { Warnings } from '../notices.js';
 import type { Certificates } from '../security/certificates.js';
 import type { DiskSpace } from './disk-space.js';

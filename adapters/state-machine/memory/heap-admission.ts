@@ -5,8 +5,8 @@
 import type { Receiver } from '../../clock/virtual-time.js';
 import type { Codec } from '../../codec/values.js';
 import { CommandTooLarge, errorMessage, Overloaded } from '../../errors.js';
-import type { Budget, Capacity } from '../../replica/state/budget.js';
-import { budgetNotice, fits, fullError, onNode } from '../../replica/state/budget.js';
+import type { Budget, Capacity } from './budget.js';
+import { budgetNotice, fits, fullError, onNode } from './budget.js';
 
 export interface HeapBudget extends Budget {
   /** What raises the limit. */
