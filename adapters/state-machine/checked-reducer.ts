@@ -115,6 +115,7 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
     return {
       run: (given, position) => this.try(tip, given, position),
       onCaughtUp: () => void (tip.state = this.applied()),
+      readState: () => tip.state,
     };
   }
 

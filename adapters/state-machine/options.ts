@@ -166,6 +166,12 @@ export interface StateMachineOptions<
    * Default false.
    */
   readonly allowReplayDifferences?: boolean;
+  /**
+   * Returns whether a command makes the state smaller. On Node, the states of a process may take
+   * about 40 % of its heap. Beyond that, the leader accepts only such commands, and refuses others
+   * with a StateFull. A state with a `save` of your own has no limit. Default: none is accepted.
+   */
+  readonly shrinksState?: (command: Command) => boolean;
   readonly limits?: Partial<StateMachineLimits>;
   /**
    * Batches the requests of each turn of this scheduler, such as a virtual one in a test. By
@@ -253,6 +259,7 @@ export interface StateMachineSettings<State, Command, Result, Batch, Data> {
   readonly onRecovered?: (node: Node) => void;
   /** True if a command that this node has tried must still be unpacked, for `applied$`. */
   readonly showsCommands?: () => boolean;
+  readonly shrinksState?: ((command: Command) => boolean) | undefined;
   readonly onEnd?: () => void;
   readonly limits: StateMachineLimits;
   readonly scheduler: SchedulerLike | null;
@@ -309,6 +316,7 @@ export function stateMachineSettings<State, Command, Result, Batch, Data>(
     backlogOf: options.backlogOf ?? (() => ({ entries: 0, bytes: 0 })),
     sizeOf: options.sizeOf ?? byteLength,
     allowReplayDifferences: options.allowReplayDifferences ?? false,
+    shrinksState: options.shrinksState,
     limits,
     scheduler: options.scheduler ?? null,
   };

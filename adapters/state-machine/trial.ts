@@ -30,6 +30,10 @@ export interface Tip<Command, Result, Batch> {
   run(given: PackedCommands<Command, Batch>, position: LogPosition): Tried<Result, Batch>;
   /** All its commands are applied. It takes the applied state, so that memory holds only one. */
   onCaughtUp(): void;
+  /** The state itself, so that its size can be measured. */
+  readState?(): unknown;
+  /** Asked right before each `run`. After false, the commands wait for the next `resume`. */
+  isReady?(commands: readonly Command[]): boolean;
 }
 
 export interface Tried<Result, Batch> extends Pick<
@@ -73,6 +77,11 @@ export class Trial<Command, Result, Batch> {
     private readonly begin: () => Tip<Command, Result, Batch>,
     private readonly proposer: Proposer<Result, Batch>,
   ) {}
+
+  /** Undefined while no trial is under way. */
+  get tip(): Tip<Command, Result, Batch> | undefined {
+    return this.end?.tip;
+  }
 
   add(item: Item<Command, Result, Batch>): void {
     this.queue.push(item);
@@ -139,6 +148,7 @@ export class Trial<Command, Result, Batch> {
     if (this.end?.position.term !== node.currentTerm || node.role !== 'leader') this.reset();
     if (node.role === 'leader') this.end ??= this.restart(node);
     if (node.role === 'leader' && this.end === null) return false;
+    if (this.end?.tip.isReady?.(item.commands) === false) return false;
     Reflect.deleteProperty(this.queue, this.next++);
     if (this.next === this.queue.length) this.queue.length = this.next = 0;
     // The core gives the refusal of a node that does not lead.
