@@ -26,6 +26,7 @@ export {
   Refused,
   ReplayDiffers,
   StateDiffers,
+  StateFull,
 } from '../errors.js';
 export type { Outcome } from '../errors.js';
 export type { AppliedEvent } from './applied-events.js';
@@ -48,10 +49,11 @@ export interface StateMachine<State, Command, Result, Batch = readonly Command[]
   /**
    * Proposes a command. Resolves with the reducer's result when the command is committed, durable
    * and applied on this node. Rejects with a RequestError: certainly not applied (NotLeader,
-   * Overloaded, CommandTooLarge, Refused, NotApplied), applied without effect (CommandFailed), or
-   * OutcomeUnknown. A leader that loses its majority steps down after some heartbeats, which ends
-   * all pending requests. But it stays pending while a follower that the leader needs answers
-   * heartbeats and can't write, as with a hung disk. For a deadline, put `timeout` on `dispatch$`.
+   * Overloaded, StateFull, CommandTooLarge, Refused, NotApplied), applied without effect
+   * (CommandFailed), or OutcomeUnknown. A leader that loses its majority steps down after some
+   * heartbeats, which ends all pending requests. But it stays pending while a follower that the
+   * leader needs answers heartbeats and can't write, as with a hung disk. For a deadline, put
+   * `timeout` on `dispatch$`.
    */
   readonly dispatch: (command: Command) => Promise<Result>;
   /**

@@ -1,9 +1,15 @@
-/** Gives a state machine its `applied$`. The nodes of replicas and rooms run without this file. */
+/**
+ * Gives a state machine its `applied$` and the limit of its state. The nodes of replicas and rooms
+ * run without this file.
+ */
 import { AppliedEvents } from './applied-events.js';
 import { stateMachineOf } from './assemble.js';
 import { CheckedReducer } from './checked-reducer.js';
+import { HeapGuard } from './memory/heap-guard.js';
 import type { StateMachineSettings } from './options.js';
+import type { Requests } from './requests.js';
 import type { StateMachine } from './state-machine.js';
+import type { Trial } from './trial.js';
 
 /** A restart applies thousands of entries at once, and a result may be as large as the state. */
 const maxWaitingEvents = 1024;
@@ -18,9 +24,17 @@ export function observedMachineOf<State, Command, Result, Batch, Data>(
   const checked = new CheckedReducer(settings, (at, command, error) => {
     if (events.beforeCommand(at)) events.add({ at, command, error });
   });
+  let appliedState = (): State => settings.initialState;
+  const trial = (): Trial<Command, Result, Batch> | null =>
+    (machine.requests as Requests<State, Command, Result, Batch, Data>).trial;
+  const guard: HeapGuard<Command, Result, Batch> = new HeapGuard(settings, {
+    readState: () => trial()?.tip?.readState?.() ?? appliedState(),
+    resume: () => trial()?.resume(),
+  });
   const machine = stateMachineOf<State, Command, Result, Batch, Data>({
     ...settings,
     reducer: (state, command, at, kept) => {
+      guard.onCommand(command, at.offset);
       if (!events.beforeCommand(at)) return checked.apply(state, command, at, kept);
       // The reducer may keep its command in the state, and change it with a later one.
       const reported = settings.copy ? settings.copy(command) : command;
@@ -35,13 +49,19 @@ export function observedMachineOf<State, Command, Result, Batch, Data>(
     },
     check: checked.replay,
     isHidden: () => checked.replay.isPending,
-    ...(settings.isFrozen && { beginTrial: () => checked.tip() }),
+    ...(settings.isFrozen && { beginTrial: () => guard.around(checked.tip()) }),
     onLink: (link, state) => {
+      appliedState = state;
+      // Any other state may change while it is measured, and may share or hide its objects.
+      if (settings.isFrozen) guard.start();
       const initialDigest = checked.open(link, state);
       return { type: 'trialsBegun', ...(initialDigest !== undefined && { initialDigest }) };
     },
     showsCommands: () => events.isObserved,
-    onEnd: () => checked.close(),
+    onEnd: () => {
+      guard.stop();
+      checked.close();
+    },
     isBatchFull: () => events.count >= maxWaitingEvents && !checked.replay.isPending,
     load: (data) => {
       events.onGap();

@@ -4,6 +4,7 @@
  */
 import type { Receiver } from '../../clock/virtual-time.js';
 import type { Codec } from '../../codec/values.js';
+import type { RequestError } from '../../errors.js';
 import { CommandTooLarge, errorMessage, Overloaded } from '../../errors.js';
 import type { Budget, Capacity } from './budget.js';
 import { budgetNotice, fits, fullError, onNode } from './budget.js';
@@ -141,22 +142,18 @@ export class HeapAdmission<Command> {
 
   /** A command may take half of the free room, so that large ones leave room for small ones. */
   private overloadedError(bytes: number): Error | null {
-    const hasRoom = bytes <= (this.memory.heap.pendingLimitBytes - this.pending.heapBytes) / 2;
-    return hasRoom
+    const isSmall = bytes <= (this.memory.heap.pendingLimitBytes - this.pending.heapBytes) / 2;
+    return isSmall
       ? null
       : new Overloaded('the free heap of the leader; try later, or send a smaller command');
   }
 
   private budgetError(budget: HeapBudget, command: Uint8Array): Error | null {
     const { heapBytes, encodedBytes } = this.pending;
-    const hasRoom = fits(budget) && !this.memory.heap.mayBeFull(heapBytes + encodedBytes);
-    if (hasRoom || this.isAllowedWhenFull(command)) return null;
-    if (fits(budget))
-      return new Overloaded('the growth of the state until it is measured; try later');
-    const { setting, node } = budget;
-    const more = node === undefined ? raise(setting) : onNode(`raise ${setting}`, node);
-    const remedy = `Send commands for which shrinksState returns true, or ${more}`;
-    return fullError(budget, 'the state', remedy);
+    const isAllowed =
+      hasRoom(this.memory.heap, budget, heapBytes + encodedBytes) ||
+      this.isAllowedWhenFull(command);
+    return isAllowed ? null : noRoomError(budget);
   }
 
   private isAllowedWhenFull(encoded: Uint8Array): boolean {
@@ -169,11 +166,35 @@ export class HeapAdmission<Command> {
       // `apply` refuses it, on every node alike.
       return true;
     }
-    try {
-      return shrinksState(command);
-    } catch (error) {
-      this.warn(`shrinksState threw: ${errorMessage(error)}`);
-      return false;
-    }
+    return isShrinking(shrinksState, command, this.warn);
+  }
+}
+
+/** Whether the state may grow. */
+export function hasRoom(heap: Heap, budget: HeapBudget, pendingBytes: number): boolean {
+  return fits(budget) && !heap.mayBeFull(pendingBytes);
+}
+
+/** The refusal of a command for which there is no room. */
+export function noRoomError(budget: HeapBudget): RequestError {
+  if (fits(budget))
+    return new Overloaded('the growth of the state until it is measured; try later');
+  const { setting, node } = budget;
+  const more = node === undefined ? raise(setting) : onNode(`raise ${setting}`, node);
+  const remedy = `Send commands for which shrinksState returns true, or ${more}`;
+  return fullError(budget, 'the state', remedy);
+}
+
+/** False, with a warning, if `shrinksState` throws. */
+export function isShrinking<Command>(
+  shrinksState: (command: Command) => boolean,
+  command: Command,
+  warn: (text: string) => void,
+): boolean {
+  try {
+    return shrinksState(command);
+  } catch (error) {
+    warn(`shrinksState threw: ${errorMessage(error)}`);
+    return false;
   }
 }

@@ -1,9 +1,9 @@
 /** Reads the limit and the usage of the heap from V8. It changes nothing there. */
-import { constants, PerformanceObserver } from 'node:perf_hooks';
-import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
-import { resourceLimits } from 'node:worker_threads';
 import type { Usage } from './state-size.js';
 import { StateSize } from './state-size.js';
+
+/** Absent in a browser. An import would keep `rxraft/state-machine` out of a page. */
+const v8 = globalThis.process?.getBuiltinModule?.('node:v8');
 
 const mebibyte = 2 ** 20;
 
@@ -23,7 +23,16 @@ export function oldGenerationLimit(heapLimit: number, flags: string, workerMiB?:
   return heapLimit - Math.max(youngLimit, heapLimit / 10);
 }
 
-const isNode = !('bun' in process.versions || 'deno' in process.versions);
+/** Whether the runtime is Node, which tells how much of its heap is used. */
+export function hasHeapLimit(): boolean {
+  if (v8 === undefined || 'bun' in process.versions || 'deno' in process.versions) return false;
+  // Other runtimes imitate the module, and throw or return zeros.
+  try {
+    return v8.getHeapStatistics().heap_size_limit > 0;
+  } catch {
+    return false;
+  }
+}
 
 let shared: StateSize | undefined;
 
@@ -31,9 +40,11 @@ let shared: StateSize | undefined;
 export function sharedStateSize(): StateSize {
   if (shared !== undefined) return shared;
   const flags = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
-  const { heap_size_limit: heapLimit } = getHeapStatistics();
+  const { heap_size_limit: heapLimit } = v8.getHeapStatistics();
+  const { resourceLimits } = process.getBuiltinModule('node:worker_threads');
+  const { PerformanceObserver } = process.getBuiltinModule('node:perf_hooks');
   const limit = oldGenerationLimit(heapLimit, flags, resourceLimits.maxOldGenerationSizeMb);
-  shared = new StateSize(limit, usage);
+  shared = new StateSize(limit, hasHeapLimit() ? usage : () => ({ heap: 0, young: 0, buffers: 0 }));
   new PerformanceObserver((list) => {
     if (list.getEntries().some(isMajorCollection)) shared?.onCollected();
   }).observe({ entryTypes: ['gc'] });
@@ -41,9 +52,9 @@ export function sharedStateSize(): StateSize {
 }
 
 function usage(): Usage {
-  if (!isNode) return { heap: 0, young: 0, buffers: 0 };
-  const { used_heap_size: heap, external_memory: buffers } = getHeapStatistics();
-  const young = getHeapSpaceStatistics()
+  const { used_heap_size: heap, external_memory: buffers } = v8.getHeapStatistics();
+  const young = v8
+    .getHeapSpaceStatistics()
     .filter(({ space_name }) => space_name.startsWith('new_'))
     .reduce((sum, space) => sum + space.space_used_size, 0);
   return { heap, young, buffers };
@@ -51,5 +62,6 @@ function usage(): Usage {
 
 function isMajorCollection(entry: object): boolean {
   const { detail } = entry as { detail?: { kind?: number } };
+  const { constants } = process.getBuiltinModule('node:perf_hooks');
   return detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
 }

@@ -68,9 +68,12 @@ export class Tally implements Size {
   }
 
   /** `count` in one step, which is much faster for a small value such as a command. */
-  countAtOnce(value: unknown): void {
+  countAtOnce(value: unknown, times = 1): void {
+    const { heap, buffers } = this;
     this.heap += weights.reference;
     this.addWhole(value, maxDepth);
+    this.heap += (times - 1) * (this.heap - heap);
+    this.buffers += (times - 1) * (this.buffers - buffers);
   }
 
   private addWhole(value: unknown, depth: number): void {

@@ -31,9 +31,9 @@ export class StateMeter {
     return { heap: commands.heap + earlier.heap, buffers: commands.buffers + earlier.buffers };
   }
 
-  onCommand(command: unknown): void {
+  onCommand(command: unknown, times = 1): void {
     try {
-      this.commands.countAtOnce(command);
+      this.commands.countAtOnce(command, times);
     } catch {
       // A program's own codec can decode anything, and a command must not fail on this node only.
     }
@@ -64,7 +64,8 @@ export class StateMeter {
       let next = steps.next();
       while (next.done !== true && performance.now() < startedAt + stepMs) next = steps.next();
       this.workMs += performance.now() - startedAt;
-      if (next.done !== true) return void this.setTimeout(step).unref();
+      // The timers of jsdom are numbers.
+      if (next.done !== true) return void this.setTimeout(step).unref?.();
       this.size = next.value;
       this.earlierCommands = empty;
       this.measuredAt = performance.now();

@@ -74,6 +74,12 @@ export class StateSize implements Heap {
     this.states = [...this.states.filter((each) => each.deref()), new WeakRef(state)];
   }
 
+  untrack(state: State): void {
+    this.states = this.states.filter((each) => each.deref() !== state);
+    // The last measurement no longer holds.
+    this.meter.onCommand(null);
+  }
+
   /** That of the heap or of the buffers, whichever is fuller. */
   budget(): HeapBudget {
     if (performance.now() >= this.sampledAt + 1 || this.mayBeFull()) this.sample();
@@ -83,6 +89,11 @@ export class StateSize implements Heap {
     return heap / maxHeap < buffers / this.max.buffers
       ? { bytes: buffers, maxBytes: this.max.buffers, setting }
       : { bytes: heap, maxBytes: maxHeap, setting };
+  }
+
+  /** Whether the last measurement has seen all commands. */
+  get isMeasured(): boolean {
+    return this.meter.growth.heap === 0;
   }
 
   /** Ignores pending commands, which `pendingLimitBytes` limits. */
@@ -100,8 +111,9 @@ export class StateSize implements Heap {
     return Math.min(bytes, 2 * this.maxCommandBytes);
   }
 
-  onCommand(command: unknown): void {
-    this.meter.onCommand(command);
+  /** `times`: the number of commands that this one stands for. */
+  onCommand(command: unknown, times = 1): void {
+    this.meter.onCommand(command, times);
   }
 
   /** V8 has finished a major collection. */
