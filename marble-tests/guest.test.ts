@@ -13,7 +13,8 @@ const sources = ['lib', 'adapters']
 it('imports only statistics from node:v8', () => {
   const lines = sources.flatMap(({ text }) => text.match(/^.*'(node:)?v8'.*$/gm) ?? []);
   expect(lines).not.toEqual([]);
-  for (const line of lines) expect(line).toMatch(/^import \{( getHeap\w*Statistics,?)+ \}/);
+  for (const line of lines)
+    expect(line).toMatch(/^(import| *const) \{( getHeap\w*Statistics,?)+ \}/);
 });
 
 it('imports from node:vm only what the watchdog needs for a timeout', () => {

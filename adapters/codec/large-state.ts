@@ -27,6 +27,8 @@ const listTypes = new Map([
   [0xdc, 2],
   [0xdd, 4],
 ]);
+/** The type of a list of up to 15 items also has its length. */
+const shortList = 0x90;
 const bytesTypes = new Map([
   [0xc4, 1],
   [0xc5, 2],
@@ -81,6 +83,7 @@ function* listOf(
 }
 
 function headerOf(types: ReadonlyMap<number, number>, length: number): Uint8Array {
+  if (types === listTypes && length < 16) return Uint8Array.of(shortList | length);
   const [type = 0, width = 0] = [...types].find(([, each]) => length < 256 ** each) ?? [];
   const digits = [24, 16, 8, 0].slice(-width).map((shift) => length >>> shift);
   return Uint8Array.of(type, ...digits);
@@ -177,8 +180,8 @@ export function* unsealLarge(sealed: SealedState, options: PiecesOptions): Steps
 class ListDecoder {
   private readonly decoder: PiecesDecoder<unknown>;
   private rest: Uint8Array[] = [];
-  /** The length that `rest` must reach before the next piece can be complete. */
-  private neededBytes = 0;
+  /** What `rest` is known to lack of the next piece. */
+  private missingBytes = 0;
   /** Null before the header of the list. */
   private piecesLeft: number | null = null;
 
@@ -188,7 +191,8 @@ class ListDecoder {
 
   add(chunk: Uint8Array): void {
     this.rest.push(chunk);
-    if (lengthOf(this.rest) < this.neededBytes) return;
+    this.missingBytes -= chunk.length;
+    if (this.missingBytes > 0) return;
     let bytes = joinBytes(this.rest);
     for (let used = this.take(bytes); used > 0; used = this.take(bytes)) {
       bytes = bytes.subarray(used);
@@ -205,10 +209,9 @@ class ListDecoder {
   private take(bytes: Uint8Array): number {
     const { piecesLeft } = this;
     const [type] = bytes;
-    this.neededBytes = 0;
     if (type === undefined) return 0;
     if (piecesLeft === 0) throw new DecodeError('bytes follow the value');
-    const isShortList = piecesLeft === null && type >> 4 === 9;
+    const isShortList = piecesLeft === null && (type & 0xf0) === shortList;
     const width = isShortList ? 0 : (piecesLeft === null ? listTypes : bytesTypes).get(type);
     if (width === undefined) throw new DecodeError('expected a list of byte strings');
     const start = 1 + width;
@@ -218,8 +221,8 @@ class ListDecoder {
       this.piecesLeft = isShortList ? type & 0x0f : length;
       return start;
     }
-    this.neededBytes = start + length;
-    if (bytes.length < this.neededBytes) return 0;
+    this.missingBytes = start + length - bytes.length;
+    if (this.missingBytes > 0) return 0;
     this.decoder.add(bytes.subarray(start, start + length));
     this.piecesLeft = piecesLeft - 1;
     return start + length;

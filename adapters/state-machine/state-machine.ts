@@ -139,7 +139,8 @@ export interface StateMachine<State, Command, Result, Batch = readonly Command[]
    * Takes a snapshot of the current state, and returns the index of its last log entry. The
    * snapshot is durable once the core has persisted it. The core drops it if it has this one
    * already or is just writing another one. No snapshot is taken if no node runs or `save` returns
-   * undefined. It is safe to call this again.
+   * undefined. A `diskStore` first writes a large state, while commands go on. It is safe to call
+   * this again.
    */
   readonly takeSnapshot: () => LogIndex;
   /** The latest value of `state$`. */

@@ -139,3 +139,9 @@ it('takes the heap for the size of a state that can not be encoded', () => {
   state.read.mockReturnValue(circle);
   expect(measuredMB(1000)).toBe(30);
 });
+
+it('measures again at once when a state has stopped', () => {
+  const { size, state, measuredMB } = start(45, 50);
+  size.untrack(state);
+  expect([size.isMeasured, measuredMB(), size.isMeasured]).toEqual([false, 0, true]);
+});

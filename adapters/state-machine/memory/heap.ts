@@ -1,9 +1,9 @@
-/** Reads the limit and the usage of the heap from V8. It changes nothing there. */
+/**
+ * Reads the limit and the usage of the heap from V8. It changes nothing there. It imports no module
+ * of Node, because `rxraft/state-machine` also runs in a page.
+ */
 import type { Usage } from './state-size.js';
 import { StateSize } from './state-size.js';
-
-/** Absent in a browser. An import would keep `rxraft/state-machine` out of a page. */
-const v8 = globalThis.process?.getBuiltinModule?.('node:v8');
 
 const mebibyte = 2 ** 20;
 
@@ -25,11 +25,12 @@ export function oldGenerationLimit(heapLimit: number, flags: string, workerMiB?:
 
 /** Whether the runtime is Node, which tells how much of its heap is used. */
 export function hasHeapLimit(): boolean {
-  if (v8 === undefined || 'bun' in process.versions || 'deno' in process.versions) return false;
-  // Other runtimes imitate the module, and throw or return zeros.
   try {
-    return v8.getHeapStatistics().heap_size_limit > 0;
+    const { getHeapStatistics } = process.getBuiltinModule('node:v8');
+    const isNode = !('bun' in process.versions || 'deno' in process.versions);
+    return isNode && getHeapStatistics().heap_size_limit > 0;
   } catch {
+    // A browser has no such module, and other runtimes only imitate it.
     return false;
   }
 }
@@ -40,7 +41,8 @@ let shared: StateSize | undefined;
 export function sharedStateSize(): StateSize {
   if (shared !== undefined) return shared;
   const flags = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
-  const { heap_size_limit: heapLimit } = v8.getHeapStatistics();
+  const { getHeapStatistics } = process.getBuiltinModule('node:v8');
+  const { heap_size_limit: heapLimit } = getHeapStatistics();
   const { resourceLimits } = process.getBuiltinModule('node:worker_threads');
   const { PerformanceObserver } = process.getBuiltinModule('node:perf_hooks');
   const limit = oldGenerationLimit(heapLimit, flags, resourceLimits.maxOldGenerationSizeMb);
@@ -52,9 +54,9 @@ export function sharedStateSize(): StateSize {
 }
 
 function usage(): Usage {
-  const { used_heap_size: heap, external_memory: buffers } = v8.getHeapStatistics();
-  const young = v8
-    .getHeapSpaceStatistics()
+  const { getHeapSpaceStatistics, getHeapStatistics } = process.getBuiltinModule('node:v8');
+  const { used_heap_size: heap, external_memory: buffers } = getHeapStatistics();
+  const young = getHeapSpaceStatistics()
     .filter(({ space_name }) => space_name.startsWith('new_'))
     .reduce((sum, space) => sum + space.space_used_size, 0);
   return { heap, young, buffers };
