@@ -80,7 +80,7 @@ it('seals a state with an immutable collection, and opens it in steps', () => {
 
 it.each<[string, unknown, Codec<unknown>]>([
   ['a small state', { rows: rows.slice(0, 100) }, codec],
-  ['another codec', new Uint8Array(3e6), byteCodec as Codec<unknown>],
+  ['another codec', new Uint8Array(3e6), byteCodec],
   ['a value that the pieces refuse', { rows, last: () => 0 }, codec],
   ['a state above the limit of the codec', { rows }, valueCodec({ bytes: 2e6 })],
 ])('leaves %s to snapshotCodec', (_, state, by) => {

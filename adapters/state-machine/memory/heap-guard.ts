@@ -98,7 +98,8 @@ export class HeapGuard<Command, Result, Batch> {
     const isCertain = isFree || (!fits(budget) && heap.isMeasured);
     if (isCertain) this.waitsSince = null;
     if (isFree || commands.every((command) => this.shrinks(command))) return true;
-    if (!isCertain && scheduler.now() < (this.waitsSince ??= scheduler.now()) + waitMs.longest) {
+    if (!isCertain) this.waitsSince ??= scheduler.now();
+    if (this.waitsSince !== null && scheduler.now() < this.waitsSince + waitMs.longest) {
       this.timer.unsubscribe();
       this.timer = scheduler.schedule(() => this.machine.resume(), waitMs.step);
       return false;
