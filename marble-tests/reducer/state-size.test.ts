@@ -1,7 +1,7 @@
 /** The budget of a reducer counts its own state, not the other memory of the program. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { fits } from '../../adapters/replica/state/budget.js';
-import { StateSize } from '../../adapters/reducer/memory/state-size.js';
+import { fits } from '../../adapters/state-machine/memory/budget.js';
+import { StateSize } from '../../adapters/state-machine/memory/state-size.js';
 
 /** Each takes 1 MB. */
 const text = 'x'.repeat(1e6);
@@ -138,4 +138,10 @@ it('takes the heap for the size of a state that can not be encoded', () => {
   circle.push(circle);
   state.read.mockReturnValue(circle);
   expect(measuredMB(1000)).toBe(30);
+});
+
+it('measures again at once when a state has stopped', () => {
+  const { size, state, measuredMB } = start(45, 50);
+  size.untrack(state);
+  expect([size.isMeasured, measuredMB(), size.isMeasured]).toEqual([false, 0, true]);
 });

@@ -1,7 +1,7 @@
-/** Reads the limit and the usage of the heap from V8. It changes nothing there. */
-import { constants, PerformanceObserver } from 'node:perf_hooks';
-import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
-import { resourceLimits } from 'node:worker_threads';
+/**
+ * Reads the limit and the usage of the heap from V8. It changes nothing there. It imports no module
+ * of Node, because `rxraft/state-machine` also runs in a page.
+ */
 import type { Usage } from './state-size.js';
 import { StateSize } from './state-size.js';
 
@@ -23,7 +23,17 @@ export function oldGenerationLimit(heapLimit: number, flags: string, workerMiB?:
   return heapLimit - Math.max(youngLimit, heapLimit / 10);
 }
 
-const isNode = !('bun' in process.versions || 'deno' in process.versions);
+/** Whether the runtime is Node, which tells how much of its heap is used. */
+export function hasHeapLimit(): boolean {
+  try {
+    const { getHeapStatistics } = process.getBuiltinModule('node:v8');
+    const isNode = !('bun' in process.versions || 'deno' in process.versions);
+    return isNode && getHeapStatistics().heap_size_limit > 0;
+  } catch {
+    // A browser has no such module, and other runtimes only imitate it.
+    return false;
+  }
+}
 
 let shared: StateSize | undefined;
 
@@ -31,9 +41,12 @@ let shared: StateSize | undefined;
 export function sharedStateSize(): StateSize {
   if (shared !== undefined) return shared;
   const flags = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
+  const { getHeapStatistics } = process.getBuiltinModule('node:v8');
   const { heap_size_limit: heapLimit } = getHeapStatistics();
+  const { resourceLimits } = process.getBuiltinModule('node:worker_threads');
+  const { PerformanceObserver } = process.getBuiltinModule('node:perf_hooks');
   const limit = oldGenerationLimit(heapLimit, flags, resourceLimits.maxOldGenerationSizeMb);
-  shared = new StateSize(limit, usage);
+  shared = new StateSize(limit, hasHeapLimit() ? usage : () => ({ heap: 0, young: 0, buffers: 0 }));
   new PerformanceObserver((list) => {
     if (list.getEntries().some(isMajorCollection)) shared?.onCollected();
   }).observe({ entryTypes: ['gc'] });
@@ -41,7 +54,7 @@ export function sharedStateSize(): StateSize {
 }
 
 function usage(): Usage {
-  if (!isNode) return { heap: 0, young: 0, buffers: 0 };
+  const { getHeapSpaceStatistics, getHeapStatistics } = process.getBuiltinModule('node:v8');
   const { used_heap_size: heap, external_memory: buffers } = getHeapStatistics();
   const young = getHeapSpaceStatistics()
     .filter(({ space_name }) => space_name.startsWith('new_'))
@@ -51,5 +64,6 @@ function usage(): Usage {
 
 function isMajorCollection(entry: object): boolean {
   const { detail } = entry as { detail?: { kind?: number } };
+  const { constants } = process.getBuiltinModule('node:perf_hooks');
   return detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
 }
