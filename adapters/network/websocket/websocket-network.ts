@@ -6,7 +6,8 @@
  */
 import type { IncomingMessage, Server } from 'node:http';
 
-import { finalize, mergeMap, Observable, share, Subject } from 'rxjs';
+import { finalize, mergeMap, Observable, pipe, share, Subject } from 'rxjs';
+import type { NetworkAction } from '../../../lib/action.js';
 import type { NodeId } from '../../../lib/position.js';
 import type { Network, Transport } from '../network.js';
 import { warnOfExtensions } from '../../codec/extensions.js';
@@ -15,6 +16,7 @@ import { encodedSnapshots } from '../../codec/snapshot-store.js';
 import type { Codec, WithoutCodecs } from '../../codec/values.js';
 import { withCodecs } from '../../codec/values.js';
 import type { Reports } from '../lasting-faults.js';
+import { delayCommitUpdates } from '../commit-updates.js';
 import { withWarnings } from '../lasting-faults.js';
 import { networkOperator, withoutClusterId } from '../network.js';
 import { encodeNote } from '../tried-note.js';
@@ -116,7 +118,9 @@ function networkOnSockets<C, S>(
       }),
     };
   });
-  return Object.assign(network, { streams });
+  // A single caller sends its next command in the turn in which it gets its result.
+  const delayed = delayCommitUpdates<NetworkAction<C, S>>(defaulted.scheduler, 0);
+  return Object.assign(pipe(delayed, network), { streams });
 }
 
 const silenceCauses =
