@@ -2,18 +2,7 @@
  * Operators that select what applications need from the actions of `raft(config)` or `loop(…)`.
  */
 import type { MonoTypeOperatorFunction, OperatorFunction } from 'rxjs';
-import {
-  concatMap,
-  defer,
-  distinctUntilChanged,
-  filter,
-  from,
-  map,
-  merge,
-  pipe,
-  share,
-  tap,
-} from 'rxjs';
+import { concatMap, distinctUntilChanged, filter, map, Observable, pipe, share, tap } from 'rxjs';
 import type { Action, Role } from './action.js';
 import { positionedEntries } from './entries.js';
 import type { PositionedEntry } from './entries.js';
@@ -44,9 +33,13 @@ export function shareNode<C, S>(): MonoTypeOperatorFunction<Action<C, S>> {
       tap({ next, error: clear, complete: clear, unsubscribe: clear }),
       share(),
     );
-    // A subscriber may make the node act during the replay.
-    const isCurrent = (action: Action<C, S>): boolean => latest.get(action.type) === action;
-    return defer(() => merge(shared$, from([...latest.values()]).pipe(filter(isCurrent))));
+    return new Observable((subscriber) => {
+      const earlier = [...latest.values()];
+      const subscription = shared$.subscribe(subscriber);
+      // A subscriber may make the node act during the replay.
+      for (const action of earlier) if (latest.get(action.type) === action) subscriber.next(action);
+      return subscription;
+    });
   };
 }
 

@@ -1,16 +1,6 @@
 /** The status of a node, for health checks and metrics. */
 import type { OperatorFunction } from 'rxjs';
-import {
-  catchError,
-  concat,
-  concatWith,
-  defer,
-  distinctUntilChanged,
-  filter,
-  map,
-  of,
-  throwError,
-} from 'rxjs';
+import { Observable } from 'rxjs';
 import type { Action, Role } from './action.js';
 import type { ClusterConfig } from './cluster-config.js';
 import { isMember } from './cluster-config.js';
@@ -93,31 +83,40 @@ interface RefinedLink extends StatusLink {
  * ```
  */
 export function selectStatus(): OperatorFunction<Action, RaftStatus> {
+  // Each subscriber gets each action, so a chain of operators would cost more than the status.
   return (action$) =>
-    defer(() => {
+    new Observable((subscriber) => {
       let link: RefinedLink | undefined;
       let last: RaftStatus | undefined;
-      const refined = (): RaftStatus | undefined => last && (link?.refine?.(last) ?? last);
-      const final$ = defer(() => of(refined()));
-      const read = (action: Action): RaftStatus | undefined => {
-        if (action.type === 'roleChanged') link = linkOf(action);
-        // A node reports its role before it sets its first timer.
-        else if (link === undefined && action.type === 'setElectionTimeout') throw missedRole();
-        if (link?.node) last = statusOf(link.node);
-        return refined();
+      let shown: RaftStatus | undefined;
+      const show = (): void => {
+        const status = last && (link?.refine?.(last) ?? last);
+        if (status && !(shown && isSameStatus(shown, status))) subscriber.next((shown = status));
       };
-      return action$.pipe(
-        map(read),
-        concatWith(final$),
-        catchError((error: unknown) =>
-          concat(
-            final$,
-            throwError(() => error),
-          ),
-        ),
-        filter((status) => status !== undefined),
-        distinctUntilChanged(isSameStatus),
-      );
+      const error = (cause: unknown): void => {
+        show();
+        subscriber.error(cause);
+      };
+      const complete = (): void => {
+        show();
+        subscriber.complete();
+      };
+      const next = (action: Action): void => {
+        try {
+          if (action.type === 'roleChanged') link = linkOf(action);
+          // A node reports its role before it sets its first timer.
+          else if (link === undefined && action.type === 'setElectionTimeout') throw missedRole();
+          if (link?.node) last = statusOf(link.node);
+          show();
+        } catch (cause) {
+          error(cause);
+        }
+      };
+      // Adds the teardown first, so that `take` can end a node that acts during its subscription.
+      new Observable<Action>((inner) => {
+        subscriber.add(inner);
+        return action$.subscribe(inner);
+      }).subscribe({ next, error, complete });
     });
 }
 

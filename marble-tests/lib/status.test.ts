@@ -11,6 +11,7 @@ import {
   of,
   pipe,
   share,
+  take,
   tap,
 } from 'rxjs';
 import { expect, it } from 'vitest';
@@ -204,6 +205,18 @@ it(
     m.expect(clone$, '^!').toBeObservable('r', { r: [plain, plain] });
   }),
 );
+
+it('a subscriber that leaves at the first status ends a node that is still starting', () => {
+  const types: string[] = [];
+  const action$ = NEVER.pipe(
+    raft({ id: 'a', initialVoters: voters }),
+    tap(({ type }) => types.push(type)),
+  );
+  action$.pipe(selectStatus(), take(1)).subscribe();
+  expect(types.at(-1)).toBe('roleChanged');
+  action$.subscribe().unsubscribe();
+  expect(types.at(-1)).not.toBe('roleChanged');
+});
 
 it('a program may label roleChanged, and a subclass of Node may freeze it', () => {
   class Freezing extends Node {
