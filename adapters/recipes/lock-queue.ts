@@ -8,9 +8,11 @@ import {
   catchError,
   combineLatest,
   defer,
+  distinctUntilChanged,
   EMPTY,
   exhaustMap,
   filter,
+  finalize,
   ignoreElements,
   interval,
   map,
@@ -18,6 +20,8 @@ import {
   of,
   pairwise,
   repeat,
+  ReplaySubject,
+  share,
   startWith,
   switchMap,
   take,
@@ -30,9 +34,29 @@ import { upkeepOf } from '../clock/node-time.js';
 import type { HeldLock, LockCommand, LockResult, Locks } from './locks.js';
 import { entryOf } from './removal.js';
 import type { ReplicaPart } from './slices.js';
+import { pathOf } from './slices.js';
 
 type Node = ReplicaPart<Locks, LockCommand, LockResult>;
 type Ticket = HeldLock & { readonly name: string };
+
+interface Waiter {
+  readonly owner: string;
+  /** The name of its ticket. */
+  readonly ticket: string;
+}
+
+/** What a node knows about a lock and its tickets. */
+interface Queue {
+  readonly first: Ticket | undefined;
+  readonly holder: string | undefined;
+  /** 0 for a free lock, null during the lease of its holder, and `renewed` after it. */
+  readonly expired: number | null;
+}
+
+interface Followed {
+  readonly queue$: Observable<Queue>;
+  readonly waiters: Set<Waiter>;
+}
 
 /** A waiter that leaves a free lock untaken for this time loses its ticket. */
 const turnMs = 2000;
@@ -50,8 +74,9 @@ function firstTicket(state: Locks, queue: string): Ticket | undefined {
   const known = firstTickets.get(state);
   if (known !== undefined) return known.get(queue);
   const first = new Map<string, Ticket>();
-  for (const [name, held] of Object.entries(state)) {
+  for (const name of Object.keys(state)) {
     if (!isTicket(name)) continue;
+    const held = state[name] as HeldLock;
     const key = name.slice(0, name.lastIndexOf('\n'));
     if (held.token < (first.get(key)?.token ?? Infinity)) first.set(key, { ...held, name });
   }
@@ -69,12 +94,8 @@ export function turns(
   owner: string,
   hold: (ticket: string) => Observable<unknown>,
 ): Observable<number | null> {
-  const queue = prefix + name;
-  const ticket = `${queue}\n${JSON.stringify(owner)}`;
-  const first$ = r.select(
-    (state) => firstTicket(wholeState(state), queue),
-    (a, b) => a?.token === b?.token,
-  );
+  const ticket = `${prefix}${name}\n${JSON.stringify(owner)}`;
+  const waiter = { owner, ticket };
   const removed$ = r
     .select((state) => Object.hasOwn(wholeState(state), ticket))
     .pipe(
@@ -83,13 +104,9 @@ export function turns(
     );
   const held$ = defer(() => hold(ticket)).pipe(takeUntil(removed$));
   const ticket$ = held$.pipe(repeat(), ignoreElements());
-  // `first$` comes first: one state can both add a ticket and free the lock.
-  return combineLatest([first$, availability(r, name, owner)]).pipe(
-    switchMap(([first, expired]) => {
-      if (expired === 'own') return of(0);
-      if (expired === null || first === undefined || first.name === ticket) return of(expired);
-      return removeUnused(r, first).pipe(startWith(null));
-    }),
+  return followQueue(r, name, waiter).pipe(
+    map((queue) => turnOf(waiter, queue)),
+    distinctUntilChanged((before, turn) => before === null && turn === null),
     connect((turn$) =>
       merge(
         turn$,
@@ -103,27 +120,76 @@ export function turns(
   );
 }
 
-/** Emits 0 for a free lock, null during the lease of another owner, and `renewed` after it. */
-function availability(r: Node, name: string, owner: string): Observable<number | 'own' | null> {
+function turnOf({ owner, ticket }: Waiter, { first, holder, expired }: Queue): number | null {
+  if (holder === owner) return 0;
+  return first === undefined || first.name === ticket ? expired : null;
+}
+
+/** Keyed by the `status$` of a replica, and then by slice and lock. */
+const followed = new WeakMap<object, Map<string, Followed>>();
+
+/** The waiters of one node for one lock share one view of the state, and its timers. */
+function followQueue(r: Node, name: string, waiter: Waiter): Observable<Queue> {
+  const ofReplica = followed.get(r.status$) ?? new Map<string, Followed>();
+  followed.set(r.status$, ofReplica);
+  const key = JSON.stringify([...pathOf(r), name]);
+  return defer(() => {
+    const waiters = ofReplica.get(key)?.waiters ?? new Set();
+    const queue$ = ofReplica.get(key)?.queue$ ?? watchQueue(r, name, waiters);
+    // The same call may be subscribed twice.
+    const own = { ...waiter };
+    ofReplica.set(key, { queue$, waiters: waiters.add(own) });
+    return queue$.pipe(
+      finalize(() => {
+        waiters.delete(own);
+        if (waiters.size === 0) ofReplica.delete(key);
+      }),
+    );
+  });
+}
+
+function watchQueue(r: Node, name: string, waiters: ReadonlySet<Waiter>): Observable<Queue> {
+  const first$ = r.select(
+    (state) => firstTicket(wholeState(state), prefix + name),
+    (a, b) => a?.token === b?.token,
+  );
+  // `first$` comes first: one state can both add a ticket and free the lock.
+  return combineLatest([first$, availability(r, name)]).pipe(
+    switchMap(([first, lock]) => {
+      const queue = { first, ...lock };
+      if (first === undefined || lock.expired === null) return of(queue);
+      const isInTheWay = (): boolean => [...waiters].some((each) => turnOf(each, queue) === null);
+      return removeUnused(r, first, isInTheWay).pipe(startWith(queue));
+    }),
+    share({ connector: () => new ReplaySubject(1) }),
+  );
+}
+
+function availability(r: Node, name: string): Observable<Omit<Queue, 'first'>> {
   const holder$ = r.select(
     (state) => entryOf(wholeState(state), name),
     (a, b) => a?.renewed === b?.renewed,
   );
   return holder$.pipe(
     switchMap((held) => {
-      if (held === undefined) return of(0);
-      if (held.owner === owner) return of('own' as const);
+      if (held === undefined) return of({ holder: undefined, expired: 0 });
       return timer(held.forMs, upkeepOf(r, held.forMs)).pipe(
         map(() => held.renewed),
         startWith(null),
+        map((expired) => ({ holder: held.owner, expired })),
       );
     }),
   );
 }
 
-function removeUnused(r: Node, { name, token, forMs }: Ticket): Observable<never> {
+function removeUnused(
+  r: Node,
+  { name, token, forMs }: Ticket,
+  isInTheWay: () => boolean,
+): Observable<never> {
   const release$ = defer(() => r.dispatch({ type: 'release', name, token }));
   return interval(Math.min(turnMs, forMs), upkeepOf(r, turnMs)).pipe(
+    filter(isInTheWay),
     exhaustMap(() => release$.pipe(catchError(() => EMPTY))),
     ignoreElements(),
   );

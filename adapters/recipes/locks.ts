@@ -16,6 +16,7 @@ import { shared } from '../shared.js';
 import { commandsPerEntry } from '../state-machine/options.js';
 import { declareMisreads } from '../reducer/state/misread.js';
 import { views, viewWithout } from '../reducer/state/views.js';
+import { filterEntries, withEntry } from './copy-names.js';
 import { misreads } from './first-misreads.js';
 import { lockHolders } from './lock-holders.js';
 import { warnOfNestedWait } from './lock-nesting.js';
@@ -89,8 +90,8 @@ export const locks: Slice<Locks, LockCommand, LockResult> = {
     const held = Object.hasOwn(state, command.name) ? state[command.name] : undefined;
     if (command.type === 'release') {
       if (held?.token !== command.token) return { state, result: null };
-      const rest = Object.entries(state).filter(([name]) => name !== command.name);
-      return { state: Object.fromEntries(rest), result: command.token };
+      const rest = filterEntries(state, (name) => name !== command.name);
+      return { state: rest, result: command.token };
     }
     const { name, owner, forMs, expired } = command;
     requireStorableName(name);
@@ -99,7 +100,7 @@ export const locks: Slice<Locks, LockCommand, LockResult> = {
     if (!isFree && held.owner !== owner) return { state, result: null };
     const renewed = index * commandsPerEntry + offset;
     const token = isFree ? renewed : held.token;
-    return { state: { ...state, [name]: { owner, token, renewed, forMs } }, result: token };
+    return { state: withEntry(state, name, { owner, token, renewed, forMs }), result: token };
   },
 };
 

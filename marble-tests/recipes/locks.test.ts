@@ -243,6 +243,45 @@ describe('a lock', () => {
   });
 });
 
+describe('the waiters of one node', () => {
+  const ticket = (owner: string): string => `rxraft:waiting:printer\n"${owner}"`;
+
+  /** Each waits from its frame on. No request gets an answer. Returns all but those for tickets. */
+  function wait(state: Locks, starts: Readonly<Record<string, number>>): readonly string[] {
+    const sent: string[] = [];
+    const dispatch = (command: LockCommand): Observable<never> => {
+      const subject = command.type === 'release' ? command.name.at(-2) : command.owner;
+      if (command.type === 'release' || command.name === 'printer') {
+        sent.push(`${asyncScheduler.now()} ${command.type} ${subject}`);
+      }
+      return NEVER;
+    };
+    const select = selectFrom(concat(of(state), NEVER));
+    const r = { ...replicaThatAnswers([], NEVER).r, select, dispatch } as never;
+    marbles((m: Context) => {
+      const all = Object.entries(starts).map(([owner, frame]) =>
+        timer(frame).pipe(mergeMap(() => lock(r, 'printer', { owner, leaseMs: 9 }))),
+      );
+      m.expect(merge(...all), '^ 30ms !').toBeObservable('-');
+    })();
+    return sent;
+  }
+
+  it('remove an unused ticket with one command', () => {
+    expect(wait({ [ticket('z')]: held }, { c: 0, d: 0, e: 2 })).toEqual(['9 release z']);
+  });
+
+  it('remove the ticket of one of them only if another waits behind it', () => {
+    const state = { [ticket('c')]: held };
+    expect(wait(state, { c: 0 })).toEqual(['0 acquire c']);
+    expect(wait(state, { c: 0, d: 0 })).toEqual(['0 acquire c', '9 release c']);
+  });
+
+  it('measure a lease from when the first of them saw it', () => {
+    expect(wait({ printer: held }, { c: 1, d: 5 })).toEqual(['10 acquire c', '10 acquire d']);
+  });
+});
+
 describe('the reducer', () => {
   const acquire = { type: 'acquire', name: 'printer', owner: 'a', forMs: 9 } as const;
   const at = (index: number) => ({ term: 1, index, offset: 0 });
@@ -251,6 +290,18 @@ describe('the reducer', () => {
   it('keeps its lease when an older renewal is applied later', () => {
     const later = locks.reducer(taken, acquire, at(2));
     expect(later.state['printer']).toEqual({ owner: 'a', token: 4096, renewed: 8192, forMs: 9 });
+  });
+
+  it('keeps the order of the names, in a plain object', () => {
+    const at = { term: 1, index: 1, offset: 0 };
+    const before: Locks = { b: held, 7: held, a: held, printer: { ...held, owner: 'a' }, c: held };
+    const renewed = locks.reducer(before, acquire, at).state;
+    const { state } = locks.reducer(renewed, { type: 'release', name: 'a', token: 7 }, at);
+    expect(Object.keys(state)).toEqual(['7', 'b', 'printer', 'c']);
+    expect([renewed, state].map(Object.getPrototypeOf)).toEqual([
+      Object.prototype,
+      Object.prototype,
+    ]);
   });
 
   it('gives a lock to another owner only when its last renewal has expired', () => {

@@ -52,9 +52,10 @@ type Fields = Readonly<Record<string, unknown>>;
 /** For a record, some of whose entries are hidden. */
 export function viewWithout(isHidden: (name: string, value: Fields) => boolean): View {
   return cached((state) => {
-    const all = Object.entries(state);
-    const shown = all.filter(([name, value]) => !isHidden(name, fieldsOf(value)));
-    return shown.length === all.length ? state : Object.fromEntries(shown);
+    const all = Object.keys(state);
+    const shown = all.filter((name) => !isHidden(name, fieldsOf(state[name])));
+    if (shown.length === all.length) return state;
+    return Object.fromEntries(shown.map((name) => [name, state[name]]));
   });
 }
 
