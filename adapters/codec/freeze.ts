@@ -72,6 +72,8 @@ const maxSearches = 8;
 
 const none: readonly unknown[] = [];
 
+type Entries = ReadonlyMap<unknown, unknown> | ReadonlySet<unknown>;
+
 /** Visits what a value does not share with the same place in the previous one. */
 class Walk {
   /** The objects from the root to the current one. */
@@ -127,8 +129,8 @@ class Walk {
       return isLazy(value) ? undefined : this.visitInner(value, previous);
     } else if (isMap(value) || isSet(value)) {
       const old = isObject(previous) && (isMap(previous) || isSet(previous)) ? previous : null;
-      if (isMap(value)) this.visitItems([...value.keys()], old ? [...old.keys()] : none);
-      this.visitItems([...value.values()], old ? [...old.values()] : none);
+      if (isMap(value)) this.visitEntries(value, old, 'keys');
+      this.visitEntries(value, old, 'values');
       freezeContainer(value);
     } else if (isDate(value)) {
       if (Object.isExtensible(value)) Object.defineProperties(value, dateSetters);
@@ -155,6 +157,15 @@ class Walk {
     this.work += count >> 3;
   }
 
+  private visitEntries(value: Entries, previous: Entries | null, part: 'keys' | 'values'): void {
+    // Most keys are texts or numbers, and need no comparison.
+    for (const item of value[part]()) {
+      if (!isObject(item)) continue;
+      return this.visitItems([...value[part]()], previous ? [...previous[part]()] : none);
+    }
+    this.work += value.size >> 3;
+  }
+
   /** `immutable` keeps caches in its collections and their nodes, so those are not frozen. */
   private visitInner(value: object, previous: unknown, isNode = false): void {
     for (const key of Object.keys(value)) {
@@ -177,7 +188,8 @@ class Walk {
     for (let at = 0; at < items.length; at += 1) {
       const item = items[at];
       const old = at + shift < olds.length ? olds[at + shift] : undefined;
-      if (item === old || !isObject(item)) continue;
+      // `===` would load each item from memory, to check for NaN.
+      if (Object.is(item, old) || !isObject(item)) continue;
       const isNext = at + shift + 1 < olds.length && olds[at + shift + 1] === item;
       const found = isNext ? at + shift + 1 : searches++ < maxSearches ? olds.indexOf(item) : -1;
       if (found >= 0) shift = found - at;

@@ -7,6 +7,7 @@ import { kinds } from './containers.js';
 import { fingerprintOf, mix } from './fingerprint.js';
 import { immutableTypeOf } from './immutable.js';
 import { isDate, isMap, isSet } from './realms.js';
+import { withoutSharedRuns } from './shared-runs.js';
 import { unsharedEntries } from './unshared-entries.js';
 
 /** A slice takes about a millisecond. */
@@ -66,7 +67,8 @@ export class StateDigest {
     } else if ((kind ?? old) === kinds.list || (kind ?? old) === kinds.List) {
       yield* this.compareLists(path, listOf(before), listOf(after), depth + 1);
     } else {
-      const [from, to] = unsharedEntries(before, after) ?? [keyedOf(before), keyedOf(after)];
+      const unshared = unsharedEntries(before, after) ?? withoutSharedRuns(before, after);
+      const [from, to] = unshared ?? [keyedOf(before), keyedOf(after)];
       yield* this.compareKeys(path, from, to, depth + 1);
     }
   }

@@ -64,6 +64,41 @@ it('does not depend on how an OrderedMap or an OrderedSet came about', async () 
   await fc.assert(property);
 });
 
+it('does not depend on how a Map or a Set came about', async () => {
+  type Rows = [key: number, value: number][];
+  const changes: ((rows: Rows, at: number, key: number) => Rows)[] = [
+    (rows, at, key) => rows.toSpliced(at, 0, [key, at]),
+    (rows, at, key) => rows.toSpliced(at, key % 5),
+    (rows, at, key) => rows.map((row, each) => (each === at ? [row[0], key] : row)),
+    (rows, at) => [...rows.slice(at), ...rows.slice(0, at)],
+    (rows, at, key) => rows.toSpliced(at, 1).toSpliced(key, 0, ...rows.slice(at, at + 1)),
+  ];
+  const change = fc.tuple(fc.constantFrom(...changes), fc.nat(64), fc.nat(100));
+  const property = fc.property(fc.array(fc.array(change, { maxLength: 4 })), (steps) => {
+    let rows: Rows = Array.from({ length: 60 }, (_, key) => [key, 0]);
+    const digest = new StateDigest();
+    for (const step of [[], ...steps]) {
+      for (const [apply, at, key] of step) rows = [...new Map(apply(rows, at, key))];
+      const state = [new Map(rows), new Set(rows.map(([key]) => key))];
+      Array.from(digest.update(state));
+      expect(digest.value).toBe(digestOf(state));
+    }
+  });
+  await fc.assert(property);
+});
+
+it('takes one slice for a small change of a large Map or Set, and many for a large one', () => {
+  const keys = Range(0, 50_000).toArray();
+  const stateOf = (all: number[]) => [new Map(all.map((key) => [key, 1])), new Set(all)];
+  const digest = new StateDigest();
+  Array.from(digest.update(stateOf(keys)));
+  const changed = [-1, ...keys.toSpliced(700, 1).toSpliced(7, 1), 7];
+  expect([...digest.update(stateOf(changed))]).toEqual([]);
+  expect(digest.value).toBe(digestOf(stateOf(changed)));
+  expect([...digest.update(stateOf(keys.toReversed()))].length).toBeGreaterThan(20);
+  expect(digest.value).toBe(digestOf(stateOf(keys.toReversed())));
+});
+
 it('takes many slices for a large state, and one for a small change of it', () => {
   const rows = Range(0, 50_000).toArray();
   const before = { rows, map: OrderedMap(rows.entries()), set: OrderedSet(rows) };
