@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { createServer } from 'node:http';
 import { interval, merge, mergeMap } from 'rxjs';
 import { loop, raft } from 'rxraft';
-import { clock, turnScheduler } from 'rxraft/clock';
+import { clock } from 'rxraft/clock';
 import { valueCodec } from 'rxraft/codec';
 import { acceptPeers, websocketNetwork } from 'rxraft/network/websocket';
 import { NotLeader, stateMachine } from 'rxraft/state-machine';
@@ -33,7 +33,6 @@ async function openGroup(cluster) {
   const machine = stateMachine({
     reducer,
     initialState: new Map(),
-    scheduler: turnScheduler,
     ...saveAndLoad(snapshots),
   });
   const core = raft({ id, initialVoters: Object.keys(nodes), ...recovered });

@@ -99,6 +99,7 @@ describe('a page with a room', () => {
   });
 
   it.each([
+    'reducer/state/first-snapshot',
     'replica/duties/address-book',
     'replica/duties/administration',
     'replica/duties/history-naming',
@@ -111,9 +112,11 @@ describe('a page with a room', () => {
     'replica/file/filed-state',
     'replica/file/rebuild',
     'replica/file/snapshot-check',
+    'replica/log-tail',
     'replica/recent-commands',
     'replica/start/rules',
     'replica/state/committed-log',
+    'replica/state/rescue',
     'replica/watch',
     'server/host',
     'state-machine/memory/budget',

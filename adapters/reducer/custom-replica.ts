@@ -9,6 +9,7 @@ import type { Returning } from '../state-machine/options.js';
 import { checkActivation } from './activation-check.js';
 import type { CustomReplica, CustomReplicaOptions } from './options.js';
 import { startCustomReplica } from './start-custom.js';
+import { withInlineSnapshot } from './state/first-snapshot.js';
 import { withStreams } from './streams.js';
 
 export { ConfigError } from '../../lib/config.js';
@@ -68,7 +69,8 @@ export function customReplica<
   if (options.streams !== undefined && !('accepted$' in Object(options.streams))) {
     throw new ConfigError('streams', "it must be network.streams of one of rxraft's networks");
   }
-  const all = { ...options, extensions: clientExtensions, duties: checkActivation(options) };
+  const duties = checkActivation(options);
+  const all = { ...options, extensions: clientExtensions, duties, convert: withInlineSnapshot };
   return withStreams((Kind, onStarted) =>
     startCustomReplica<State, Command, Result | Returned['result']>(all, Kind, onStarted),
   );

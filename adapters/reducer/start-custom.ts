@@ -1,6 +1,6 @@
 /** A reducer on a store and a network of the user. */
 import type { Observable } from 'rxjs';
-import { filter, map, merge, noop, take } from 'rxjs';
+import { filter, identity, map, merge, noop, take } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
 import { warnOfPromise } from '../clock/diagram-promises.js';
 import type { CustomNodeOptions } from '../replica/custom-node.js';
@@ -13,21 +13,26 @@ import type { Store } from '../storage/store.js';
 import { replicaOn } from './handle.js';
 import type { ReducerMachine } from './machine.js';
 import type { CustomReplica, CustomReplicaOptions, AddedName } from './options.js';
-import { withInlineSnapshot } from './state/first-snapshot.js';
+import type { withInlineSnapshot } from './state/first-snapshot.js';
 import { reducerMachine } from './machine.js';
 import { ofType } from '../../lib/selectors.js';
+
+type ByteStore = Store<Uint8Array, Uint8Array>;
 
 /** Throws a ConfigError. */
 export function startCustomReplica<State, Command, Result>(
   options: CustomReplicaOptions<State, Command, Result> &
-    Partial<Pick<CustomNodeOptions, 'steering' | 'extensions' | 'duties'>>,
+    Partial<Pick<CustomNodeOptions, 'steering' | 'extensions' | 'duties'>> & {
+      /** For a store that may be of the first release, which had no rooms. */
+      readonly convert?: typeof withInlineSnapshot;
+    },
   Kind?: typeof ReducerMachine,
   onStarted?: (started: StartedNode) => void,
 ): Omit<CustomReplica<State, Command, Result>, AddedName> {
   for (const name of ['initialVoters', 'store', 'network'] as const) {
     if (options[name] === undefined) throw new ConfigError(name, 'it is missing');
   }
-  const { store } = options;
+  const { store, convert = identity } = options;
   if (!('storage' in Object(store) || 'then' in Object(store))) {
     throw new ConfigError(
       'store',
@@ -35,11 +40,12 @@ export function startCustomReplica<State, Command, Result>(
     );
   }
   warnOfPromise(store, 'the option store', 'pass a memoryStore()');
+  const open = (given: ByteStore): ByteStore => readable(given, convert);
   const machine = reducerMachine(options, null, Kind);
   const started = startCustomNode({
     ...options,
     machine,
-    store: () => ('storage' in store ? readable(store) : store.then(readable)),
+    store: () => ('storage' in store ? open(store) : store.then(open)),
     duties: [
       (node) => onEach(faultsOf(node), (text) => machine.warn(text)),
       ...(options.duties ?? []),
@@ -51,11 +57,11 @@ export function startCustomReplica<State, Command, Result>(
 }
 
 /** Closes a store with the data of a `stateMachine` or a `replica()`, and throws a ConfigError. */
-function readable(store: Store<Uint8Array, Uint8Array>): typeof store {
+function readable(store: ByteStore, convert: typeof withInlineSnapshot): ByteStore {
   const { recovered } = store;
   const data = [recovered.snapshot?.data, recovered.entries?.commands?.find(Boolean)];
   if (data.every((each) => each === undefined || ArrayBuffer.isView(each))) {
-    return { ...store, recovered: withInlineSnapshot(recovered) };
+    return { ...store, recovered: convert(recovered) };
   }
   store.close().catch(noop);
   throw new ConfigError('store', 'it has the data of another kind of node: use a new store');

@@ -14,6 +14,7 @@ import { unloader } from './operators/unloading.js';
 import { RecentCommands } from './recent-commands.js';
 import { guardReplacedStores } from './start/replaced-stores.js';
 import type { archiveDuty } from './state/committed-log.js';
+import { rescueState } from './state/rescue.js';
 import { answersTo } from './watch.js';
 
 const watches = { RecentCommands, answersTo };
@@ -27,6 +28,8 @@ export interface Extensions {
   readonly watches?: typeof watches;
   /** Keeps old entries out of memory, if the store has a `reader`. The log of a room is short. */
   readonly unloader?: typeof unloader;
+  /** For a network that reads from the store. That of a room sends only what is in memory. */
+  readonly rescueState?: typeof rescueState;
   /** A machine with a `file`, a `loader` or ranks needs it, and `unloader` too. */
   readonly largeData?: LargeData;
   /** Default: the node knows only the addresses in its applied log. */
@@ -47,4 +50,5 @@ export const clientExtensions: Extensions = {
   guardReplacedStores,
   watches,
   unloader,
+  rescueState,
 };

@@ -36,7 +36,6 @@ import type { StoredIndexes } from './state/log-indexes.js';
 import { inheritedAfter, storedIndexes } from './state/log-indexes.js';
 import type { NodeState } from './state/node-state.js';
 import { nodeState } from './state/node-state.js';
-import { rescueState } from './state/rescue.js';
 import type { SavedState, Snapshots } from './state/snapshots.js';
 
 export interface RunningNode {
@@ -131,7 +130,7 @@ export function buildNode<S>(
       delayWhen(() => race(saved.ready$, stop$)),
     ),
     storage: withoutCommitNotes(writing),
-    network: pipe(sending, rescueState(snapshots, saved, upkeep)),
+    network: pipe(sending, extensions.rescueState?.(snapshots, saved, upkeep) ?? identity),
     stateMachine: adapter,
   }).pipe(
     nameHistory?.(node, recovered) ?? identity,

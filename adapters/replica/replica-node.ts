@@ -36,8 +36,7 @@ import { NotLeader } from '../errors.js';
 import { buildNode } from './node.js';
 import { askMembers, noAnswer, noConnection } from './peers.js';
 import { validateStateOptions } from './state/node-state.js';
-import type { StatusReport } from './status-report.js';
-import { membersOf, nodeStatusOf, reportOf } from './status-report.js';
+import { membersOf, nodeStatusOf } from './status-report.js';
 import { Admission } from '../rpc/admission.js';
 
 type Bytes = Uint8Array;
@@ -234,8 +233,9 @@ export class ReplicaNode {
     return membersOf(this.parts);
   }
 
-  report(): StatusReport {
-    return reportOf(this.parts, this.running);
+  /** For a view that only some nodes need, such as `reportOf`. */
+  inspect<T>(view: (parts: NodeParts, running: RunningNode | null) => T): T {
+    return view(this.parts, this.running);
   }
 }
 

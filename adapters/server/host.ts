@@ -54,6 +54,7 @@ import { SlowReads } from './slow-reads.js';
 import type { Duty } from '../replica/duties/duty.js';
 import { observedBy, onEach } from '../replica/duties/duty.js';
 import type { StatusReport } from '../replica/status-report.js';
+import { reportOf } from '../replica/status-report.js';
 import type { Warnings } from './notices.js';
 import { Notices, withCause } from './notices.js';
 
@@ -136,7 +137,7 @@ export class HostedNode implements StartedNode {
     const { tls } = this.security;
     const others = (this.others = new OtherNodes(options, tls, node, addresses, contacts));
     this.activity = new PeerActivity({ scaled: node.timing.scaled, now: () => performance.now() });
-    const report = (): StatusReport => node.report();
+    const report = (): StatusReport => node.inspect(reportOf);
     const { procedures } = options;
     const feed = new DashboardFeed({
       report,

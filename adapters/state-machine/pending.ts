@@ -12,7 +12,6 @@ import type { Receiver } from '../clock/virtual-time.js';
 import type { RequestError } from '../errors.js';
 import type { MeasuredBatch } from './options.js';
 import { NotApplied, OutcomeUnknown, Overloaded, refusalError } from '../errors.js';
-import { PendingMap } from './pending-map.js';
 
 /** The outcome of a command that the leader's trial has kept out of the log. */
 export type Verdict<Result> =
@@ -100,8 +99,8 @@ interface Accepted<Result> {
 
 export class Proposals<Result> {
   /** Proposals without an answer of the core, by number. */
-  private readonly proposed = new PendingMap<number, Proposal<Result>>();
-  private readonly accepted = new PendingMap<LogIndex, Accepted<Result>>();
+  private readonly proposed = new Map<number, Proposal<Result>>();
+  private readonly accepted = new Map<LogIndex, Accepted<Result>>();
   private role: Role = 'follower';
   private currentTerm: Term = 0;
 
@@ -143,8 +142,9 @@ export class Proposals<Result> {
   onRoleChanged({ role, currentTerm }: Extract<StateMachineAction, { type: 'roleChanged' }>): void {
     this.role = role;
     this.currentTerm = currentTerm;
-    for (const [index, { term, proposal }] of this.accepted.entries()) {
-      if (!this.isOver(term) || !this.accepted.delete(index)) continue;
+    for (const [index, { term, proposal }] of this.accepted) {
+      if (!this.isOver(term)) continue;
+      this.accepted.delete(index);
       fail(proposal, lostLeadership(term));
     }
   }
@@ -169,15 +169,18 @@ export class Proposals<Result> {
 
   /** A snapshot replaced the entries up to `index`. */
   onRestored(index: LogIndex): void {
-    for (const [each, { proposal }] of this.accepted.entries()) {
-      if (each > index || !this.accepted.delete(each)) continue;
+    for (const [each, { proposal }] of this.accepted) {
+      if (each > index) continue;
+      this.accepted.delete(each);
       fail(proposal, new OutcomeUnknown('a snapshot replaced the entry'));
     }
   }
 
   end(): void {
-    const rest = this.proposed.takeAll().map(([, proposal]) => proposal);
-    for (const [, { proposal }] of this.accepted.takeAll()) rest.push(proposal);
+    const rest = [...this.proposed].map(([, proposal]) => proposal);
+    for (const [, { proposal }] of this.accepted) rest.push(proposal);
+    this.proposed.clear();
+    this.accepted.clear();
     for (const proposal of rest) {
       fail(proposal, new OutcomeUnknown('the node stopped before the entry was committed'));
     }

@@ -16,7 +16,6 @@ import type { LogIndex, LogPosition } from '../../lib/position.js';
 import { origin } from '../../lib/position.js';
 import type { RequestError } from '../errors.js';
 import { whileCounting } from './checks/other-world.js';
-import { PendingMap } from './pending-map.js';
 import type { BatchProposal, PendingRequest, Verdict } from './pending.js';
 
 export interface PackedCommands<Command, Batch> {
@@ -63,7 +62,7 @@ export class Trial<Command, Result, Batch> {
   private queue: Item<Command, Result, Batch>[] = [];
   private next = 0;
   /** The proposals that the core has yet to answer, and those that must be tried again. */
-  private readonly sent = new PendingMap<number, Item<Command, Result, Batch>>();
+  private readonly sent = new Map<number, Item<Command, Result, Batch>>();
   private readonly refused: Item<Command, Result, Batch>[] = [];
   private readonly kept: LogIndex[] = [];
   private appliedIndex: LogIndex = 0;
