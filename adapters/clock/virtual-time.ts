@@ -62,9 +62,8 @@ export function promiseOf<T>(
   }
   const operand = new Operand<T>(scheduler);
   start(operand);
-  const { promise } = operand.promised;
-  (promise as unknown as Record<typeof observable, unknown>)[observable] = () => operand.value$();
-  return promise;
+  const value$ = (): Observable<T> => operand.value$();
+  return Object.assign(operand.promised.promise, { [observable]: value$, $isOperand: true });
 }
 
 /** A promise with an Observable of the same outcome, which is made only if an operator asks. */
@@ -109,7 +108,7 @@ class Operand<T> implements Receiver<T> {
 
 /** Whether the value is a promise that operators can't take as an Observable. */
 export function isPlainPromise(value: unknown): boolean {
-  return 'then' in Object(value) && !(observable in (value as object));
+  return 'then' in Object(value) && !('$isOperand' in (value as object));
 }
 
 /** Like `promiseOf`, for an Observable that emits one value. */

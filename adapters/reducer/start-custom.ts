@@ -23,7 +23,7 @@ type ByteStore = Store<Uint8Array, Uint8Array>;
 export function startCustomReplica<State, Command, Result>(
   options: CustomReplicaOptions<State, Command, Result> &
     Partial<Pick<CustomNodeOptions, 'steering' | 'extensions' | 'duties'>> & {
-      /** For a store that may be of the first release, which had no rooms. */
+      /** Converts the oldest format of snapshots, which no room has written. */
       readonly convert?: typeof withInlineSnapshot;
     },
   Kind?: typeof ReducerMachine,

@@ -5,10 +5,13 @@
  * Without extensions, a node has only what a member of a room needs.
  * `marble-tests/bundles.slow.test.ts` checks that a page has no code of an extension.
  */
+import type { Priority } from '../../lib/config.js';
+import type { NodeId } from '../../lib/position.js';
 import type { Addresses } from './duties/address-book.js';
 import { Administration } from './duties/administration.js';
 import type { nameHistory } from './duties/history-naming.js';
 import type { MemberLimits } from './duties/member-limits.js';
+import { HealthTracker, maxLagHeartbeats } from './health.js';
 import type { LargeData } from './large-data.js';
 import { unloader } from './operators/unloading.js';
 import { RecentCommands } from './recent-commands.js';
@@ -19,7 +22,17 @@ import { answersTo } from './watch.js';
 
 const watches = { RecentCommands, answersTo };
 
+function healthOf(
+  id: NodeId,
+  priority: Priority,
+  scaled: (count: number) => number,
+): HealthTracker {
+  return new HealthTracker(id, priority, scaled(maxLagHeartbeats));
+}
+
 export interface Extensions {
+  /** Adds `health` to the status, which only `Administration` and operators read. */
+  readonly healthOf?: typeof healthOf;
   /** Changes the members and the leader on request. A room has `steering` instead. */
   readonly Administration?: typeof Administration;
   /** For a node without a port that has `Administration`. A room gives each store a new id. */
@@ -51,4 +64,5 @@ export const clientExtensions: Extensions = {
   watches,
   unloader,
   rescueState,
+  healthOf,
 };

@@ -17,7 +17,6 @@ import { maxDelayMs } from '../network/network.js';
 import type { Failure } from '../rpc/protocol.js';
 import type { Addresses } from './duties/address-book.js';
 import type { Extensions } from './extensions.js';
-import { maxLagHeartbeats } from './health.js';
 import type { NodeParts, StopMode } from './node-parts.js';
 import type { Members } from './formats.js';
 import type { RunningNode } from './node.js';
@@ -85,11 +84,8 @@ export class ReplicaNode {
     this.scheduler = scheduler;
     this.upkeep = upkeep;
     this.timeoutMs = timeoutMs;
-    const tracker = (this.tracker = new StatusTracker(
-      id,
-      priority,
-      timing.scaled(maxLagHeartbeats),
-    ));
+    const health = extensions.healthOf?.(id, priority ?? 1, timing.scaled);
+    const tracker = (this.tracker = new StatusTracker(id, priority, health));
     const { stop$ } = this;
     const recent = extensions.watches && new extensions.watches.RecentCommands();
     const replicated = new ReplicatedState(machine, recent);

@@ -64,7 +64,7 @@ export function nodeStatusOf(node: NodeParts, running: RunningNode | null): Node
     isReady: tracker.isReadyNow,
     ...(keys !== undefined && { keys }),
     ...(bytes !== undefined && { bytes }),
-    health: tracker.health.report(running?.saved.isLoading ?? true),
+    ...(tracker.health && { health: tracker.health.report(running?.saved.isLoading ?? true) }),
     voters,
     nonVoters: [...config.nonVoters],
     members: Object.fromEntries(members),

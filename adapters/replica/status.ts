@@ -17,7 +17,7 @@ import type { Input } from '../../lib/input.js';
 import type { LogIndex, NodeId, Term } from '../../lib/position.js';
 import type { RaftStatus } from '../../lib/status.js';
 import { refineStatus } from '../../lib/status.js';
-import { HealthTracker } from './health.js';
+import type { HealthTracker } from './health.js';
 
 export interface ReplicaStatus {
   readonly id: NodeId;
@@ -110,7 +110,6 @@ export class StatusTracker {
   private leaderCommitIndex: LogIndex = 0;
   /** The index of the newest committed configuration that is known to lack this node. */
   private removalIndex: LogIndex = 0;
-  readonly health: HealthTracker;
   readonly phase$ = new BehaviorSubject<Phase>('open');
   /** The error that ended the node, if one did. */
   fault: Error | null = null;
@@ -133,7 +132,7 @@ export class StatusTracker {
   constructor(
     private readonly id: NodeId,
     priority: Priority = 1,
-    maxLagHeartbeats?: number,
+    readonly health?: HealthTracker,
   ) {
     this.current = {
       id,
@@ -149,7 +148,6 @@ export class StatusTracker {
       isReady: false,
       snapshotFault: null,
     };
-    this.health = new HealthTracker(id, priority, maxLagHeartbeats);
     this.status$ = new BehaviorSubject(this.current);
   }
 
@@ -177,7 +175,7 @@ export class StatusTracker {
   }
 
   onAction(action: Action): void {
-    this.health.onAction(action);
+    this.health?.onAction(action);
     switch (action.type) {
       case 'roleChanged': {
         const { role, currentTerm: term, leaderId } = action;
@@ -248,7 +246,7 @@ export class StatusTracker {
         this.set({ isRemoved: false });
       }
     } else if (message.type === 'appendEntriesReply') {
-      this.health.onReply(message);
+      this.health?.onReply(message);
     } else if (message.type === 'removalNotice') {
       this.onRemovalNotice(message.position.index);
     }

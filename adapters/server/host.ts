@@ -361,7 +361,7 @@ export class HostedNode implements StartedNode {
       notice,
       paused,
       writeMs,
-      ...this.activity.report(this.node.tracker.health.unreachable),
+      ...this.activity.report(this.node.tracker.health?.unreachable ?? []),
       ...(history && { history }),
       ...(archive && { archive }),
     };
@@ -382,7 +382,7 @@ export class HostedNode implements StartedNode {
     // An idle link is not dialled again, so the status would not show that a partition has ended.
     const { health } = this.node.tracker;
     const unreachable$ = interval(redialMs, this.node.scheduler).pipe(
-      mergeMap(() => health.unreachable),
+      mergeMap(() => health?.unreachable ?? []),
     );
     const accepted$ = new Subject<NodeId>();
     const { scaled } = this.node.timing;
@@ -407,7 +407,7 @@ export class HostedNode implements StartedNode {
       isPatient: (peer) => this.node.patienceMs(peer) > 0,
       onEvent: (event) => {
         this.addresses.onEvent(event);
-        health.onNetworkEvent(event);
+        health?.onNetworkEvent(event);
         if (event.type === 'accepted') accepted$.next(event.from);
         if (event.type === 'refused' && event.address) others.onStranger(event.address);
         onEvent?.({ type: 'network', event });

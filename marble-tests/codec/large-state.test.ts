@@ -69,7 +69,7 @@ it('decodes a large plain value, as 0.8 has written it', () => {
 });
 
 it('seals a state with an immutable collection, and opens it in steps', () => {
-  const state = offerSealOf({ byKey: OrderedMap(entries) }, OrderedMap(), seal);
+  const state = offerSealOf({ byKey: OrderedMap(new Map(entries)) }, OrderedMap(), seal);
   const bytes = bytesOf(state) as Uint8Array;
   expect(Buffer.compare(bytes, seal(state, OrderedMap()).$sealedState)).toBe(0);
   const sealed = decode(bytes, 100_000) as SealedState;

@@ -96,7 +96,7 @@ it.each<[string, Shape]>([
   ['a list', list],
   ['an object', { of: (rows) => Object.fromEntries(rows) }],
   ['a Map', { of: (rows) => new Map(rows) }],
-  ['an OrderedMap', { of: (rows) => OrderedMap(rows) }],
+  ['an OrderedMap', { of: (rows) => OrderedMap(new Map(rows)) }],
   ['a list with its own save', { ...list, save: async (state) => state }],
 ])('a new node gets the snapshot of %s, and opens it again', async (_, shape) => {
   const { a, start } = await cluster(['a', 'b'], shape);

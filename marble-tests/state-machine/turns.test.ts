@@ -14,7 +14,7 @@ import type { StateMachineInput } from '../../lib/input.js';
 type Batch = readonly string[];
 
 function playing(options: Partial<StateMachineOptions<number, string, number>> = {}) {
-  const reducer = (count: number, _: string) => ({ state: count + 1, result: count });
+  const reducer = (count: number) => ({ state: count + 1, result: count });
   const machine = stateMachine({ reducer, initialState: 0, ...options });
   const action$ = new Subject<StateMachineAction<Batch, number>>();
   const inputs: StateMachineInput<Batch, number>[] = [];

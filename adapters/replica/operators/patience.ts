@@ -28,7 +28,7 @@ export class Patience {
     const { role, term } = tracker.current;
     if (role !== 'follower' || peer === null || peer !== tracker.leader$.value) return 0;
     const limitMs = options.patienceMs(term);
-    if (limitMs === 0 || (options.isDown?.(peer) ?? tracker.health.unreachable.includes(peer))) {
+    if (limitMs === 0 || (options.isDown?.(peer) ?? tracker.health?.unreachable.includes(peer))) {
       return 0;
     }
     return Math.max(limitMs - (silentSince === null ? 0 : this.scheduler.now() - silentSince), 0);

@@ -81,9 +81,7 @@ export class OwnWrites {
   private check(): void {
     this.release();
     const before = this.options.scheduler.now() - checkMs;
-    const slow = this.waiting.filter(
-      ({ since, bound }) => since <= before && bound === Infinity,
-    );
+    const slow = this.waiting.filter(({ since, bound }) => since <= before && bound === Infinity);
     if (this.isAsking || slow.length === 0) return;
     this.isAsking = true;
     this.options.askIndex((index) => {
