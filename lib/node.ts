@@ -7,7 +7,7 @@ import type { Action, Refusal, Role } from './action.js';
 import type { ClusterConfig } from './cluster-config.js';
 import { onPersisted } from './commitment.js';
 import { onSnapshotReceived, onSnapshotSent, onSnapshotTaken } from './compaction.js';
-import type { RaftConfig } from './config.js';
+import type { Limits, RaftConfig } from './config.js';
 import { priorityOf } from './config.js';
 import {
   raiseTermToLimit,
@@ -186,6 +186,11 @@ export class Node<C = unknown, S = unknown> {
   }
 
   /** The latest configuration in the log, or that of the snapshot. */
+  /** @internal */
+  get limits(): Limits {
+    return this.state.limits;
+  }
+
   get config(): ClusterConfig {
     return this.state.log.latestConfig;
   }

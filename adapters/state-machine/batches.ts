@@ -55,10 +55,13 @@ export function withGuardedBatches<State, Command, Result, Batch, Data>(
   });
   const { maxBatchBytes = limits.maxCommandBytes } = options.limits ?? {};
   const batchRoom = (): number =>
-    Math.min(maxBatchBytes, lowestFrameLimit() / 4, packer.storedBytes / 2);
+    Math.min(maxBatchBytes, lowestFrameLimit() / 4, packer.maxBytes / 2);
+  // The load decides how many commands an entry has, and must not decide how long the log gets.
+  const { commands = settings.snapshotEvery.entries } = options.snapshotEvery ?? {};
+  const snapshotEvery = { ...settings.snapshotEvery, commands };
   return {
     ...settings,
-    ...(settings.scheduler === null && { batchRoom }),
+    ...(settings.scheduler === null && { batchRoom, snapshotEvery }),
     sizeOf,
     pack: (commands, arePlain = false) => packer.pack(commands, arePlain),
     unpack,
@@ -91,8 +94,8 @@ class Packer<Command, Batch> {
   /** The codec of the store, unless it is one of rxraft. */
   private stored: Codec<Batch> | undefined;
   private note: NewBatch;
-  /** The limit of the store's codec, if that is a `valueCodec`. */
-  storedBytes = Infinity;
+  /** The lower limit of a message of the core, and of the store's `valueCodec`. */
+  maxBytes = Infinity;
 
   constructor(
     private readonly ownPack: ((commands: readonly Command[]) => Batch) | undefined,
@@ -103,7 +106,7 @@ class Packer<Command, Batch> {
   }
 
   onStore(codec: Codec<Batch> | undefined): void {
-    this.storedBytes = optionsOfValueCodec(codec)?.bytes ?? Infinity;
+    this.maxBytes = Math.min(this.maxBytes, optionsOfValueCodec(codec)?.bytes ?? Infinity);
     if (codec === undefined || isTrustedCodec(codec)) return;
     this.stored = codec;
     this.note = { unpack: this.unpack, isPlain: !this.ownPack, checkedBy: [codec] };
@@ -113,7 +116,8 @@ class Packer<Command, Batch> {
    * A leader may have stored a batch, and then ended because the network's codec changes it. So
    * tried batches count as new. Older ones must reach other nodes as they always did.
    */
-  onRecovered({ log, compactedIndex, triedAfter }: Node): void {
+  onRecovered({ log, compactedIndex, triedAfter, limits }: Node): void {
+    this.maxBytes = Math.min(this.maxBytes, limits.bytesPerMessage);
     const entries = log.slice(compactedIndex, log.lastPosition.index);
     for (const { position, entry } of positionedEntries(entries)) {
       if (entry.type !== 'command' || position.term <= triedAfter) continue;

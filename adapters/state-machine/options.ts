@@ -189,7 +189,10 @@ export interface StateMachineOptions<
  */
 export interface SnapshotPolicy {
   readonly entries?: number;
-  /** Counts single commands: one entry can hold many. Default Infinity. */
+  /**
+   * Counts single commands: one entry can hold many. Default: `entries` for a `stateMachine`
+   * without a `scheduler`, and else Infinity.
+   */
   readonly commands?: number;
   /** A quarter of the last snapshot's size is added to this limit. */
   readonly bytes?: number;

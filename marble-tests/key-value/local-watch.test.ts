@@ -39,3 +39,19 @@ it('errors with its node', async () => {
   store.requests.tracker.end(new Error('the disk failed'));
   expect(await ended).toContain('the disk failed');
 });
+
+it('reports each of several transactions in one entry with its own keys', async () => {
+  const store = new ClockedCluster().node('a');
+  const keys = ['k1', 'k2', 'k3'];
+  await settle(store.transaction({ operations: keys.map((put) => ({ put, value: 'v' })) }));
+  const deleted: string[] = [];
+  store.watch$({ prefix: 'k' }).subscribe((event) => {
+    if (event.type === 'changes') deleted.push(...event.changes.map(({ key }) => key));
+  });
+  await pass(200);
+  await settle(
+    Promise.all(keys.map((key) => store.transaction({ operations: [{ delete: key }] }))),
+  );
+  await pass(200);
+  expect(deleted).toEqual(keys);
+});

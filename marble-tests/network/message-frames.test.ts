@@ -74,7 +74,10 @@ interface Member {
 }
 
 /** The servers of two nodes, and a function that starts a node. */
-async function openPair(sizeOf?: () => number): Promise<(id: string) => Member> {
+async function openPair(
+  sizeOf?: () => number,
+  { maxFrameBytes = 1000, bytes = 64 << 20 } = {},
+): Promise<(id: string) => Member> {
   const ids = ['a', 'b'];
   const servers = await Promise.all(
     ids.map(async () => {
@@ -101,8 +104,8 @@ async function openPair(sizeOf?: () => number): Promise<(id: string) => Member> 
       id,
       peers: address,
       sockets: acceptPeers(server),
-      maxFrameBytes: 1000,
-      commands: valueCodec<readonly string[]>(),
+      maxFrameBytes,
+      commands: valueCodec<readonly string[]>({ bytes }),
       snapshots: encodedSnapshots(valueCodec<number>()),
     });
     const adapters = { clock: clock(), storage, network, stateMachine: texts.adapter };
@@ -128,6 +131,14 @@ async function dispatch(members: readonly Member[], text: string): Promise<unkno
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 }
+
+it("a burst stays within the limit of the network's codec", async () => {
+  const open = await openPair(undefined, { maxFrameBytes: 1 << 20, bytes: 1000 });
+  const members = [open('a'), open('b')];
+  await dispatch(members, 'first');
+  const ends = Array.from({ length: 60 }, () => dispatch(members, 'x'.repeat(300)));
+  expect(await Promise.all(ends)).toEqual(ends.map(() => expect.any(Number) as unknown));
+});
 
 describe('a cluster with frames of at most 1,000 bytes', () => {
   it('commits more entries at once than fit into a frame', async () => {

@@ -1,15 +1,20 @@
 /** Without a scheduler, a state machine sends a request at once, and batches only under load. */
 import { setImmediate as turn } from 'node:timers/promises';
-import { noop, Subject } from 'rxjs';
+import { asyncScheduler, firstValueFrom, noop, observeOn, pipe, Subject, tap } from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
 import { expect, it, onTestFinished } from 'vitest';
+import { clock } from '../../adapters/clock/clock.js';
 import { addFrameLimit } from '../../adapters/codec/frame-limits.js';
 import { valueCodec } from '../../adapters/codec/values.js';
+import { memoryNetwork } from '../../adapters/network/memory-network.js';
 import type { StateMachineOptions } from '../../adapters/state-machine/state-machine.js';
 import { NotApplied, stateMachine } from '../../adapters/state-machine/state-machine.js';
+import { memoryStore } from '../../adapters/storage/memory-store.js';
 import type { StateMachineAction } from '../../lib/action.js';
 import { entriesOf } from '../../lib/entries.js';
 import type { StateMachineInput } from '../../lib/input.js';
+import { loop } from '../../lib/loop.js';
+import { raft } from '../../lib/raft.js';
 
 type Batch = readonly string[];
 
@@ -113,4 +118,41 @@ it.each([
   expect(batches().flat()).toHaveLength(2100);
   expect(batches().length).toBeLessThan(200);
   expect(Math.max(...lengths)).toBeLessThanOrEqual(1000);
+});
+
+it('a batch stays within bytesPerMessage of the core', async () => {
+  const machine = stateMachine<number, string, null>({
+    reducer: (count) => ({ state: count + 1, result: null }),
+    initialState: 0,
+  });
+  const { recovered, storage } = memoryStore<Batch, number>();
+  const sizes: number[] = [];
+  const core = raft({
+    id: 'a',
+    initialVoters: ['a'],
+    limits: { bytesPerMessage: 1000 },
+    ...recovered,
+  });
+  const measuring = tap<StateMachineInput<Batch, number>>((input) => {
+    if (input.type === 'proposed') sizes.push(valueCodec().encode(input.commands).length);
+  });
+  const running = loop(core, {
+    clock: clock(),
+    storage: pipe(storage, observeOn(asyncScheduler)),
+    network: memoryNetwork<Batch, number>().node('a'),
+    stateMachine: pipe(machine.adapter, measuring),
+  }).subscribe();
+  onTestFinished(() => running.unsubscribe());
+  await firstValueFrom(machine.appliedIndex$);
+  await Promise.all(Array.from({ length: 200 }, () => machine.dispatch('x'.repeat(50))));
+  expect(sizes.length).toBeLessThan(100);
+  expect(Math.max(...sizes)).toBeLessThanOrEqual(1000);
+});
+
+it('batches do not make snapshots rarer', async () => {
+  const { send, commit, inputs } = playing({ snapshotEvery: { entries: 100 } });
+  send(120);
+  await turn();
+  commit();
+  expect(inputs.filter(({ type }) => type === 'snapshotTaken')).toHaveLength(1);
 });
