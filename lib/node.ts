@@ -185,12 +185,12 @@ export class Node<C = unknown, S = unknown> {
     return this.state.log.base.index;
   }
 
-  /** The latest configuration in the log, or that of the snapshot. */
   /** @internal */
   get limits(): Limits {
     return this.state.limits;
   }
 
+  /** The latest configuration in the log, or that of the snapshot. */
   get config(): ClusterConfig {
     return this.state.log.latestConfig;
   }
