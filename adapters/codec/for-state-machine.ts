@@ -8,8 +8,9 @@ export interface ForStateMachine {
   /** The codec of the store's entries. */
   readonly commands?: Codec<unknown>;
   /**
-   * Writes a large state before the core gets it as a snapshot, so that the writes of the log need
-   * not wait for it. Returns undefined if the store has nothing to write ahead.
+   * Encodes a large state before the core gets it as a snapshot, so that the writes of the log need
+   * not wait for that. It writes nothing, because an operator before the store may encrypt the
+   * snapshot. Returns undefined if the store has nothing to encode ahead.
    */
   readonly prepareSnapshot?: (data: unknown) => Promise<void> | undefined;
 }

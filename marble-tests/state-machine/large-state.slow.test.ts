@@ -1,11 +1,12 @@
 /** A bare `stateMachine` with a large state, on `diskStore` and `websocketNetwork`. */
 import { once } from 'node:events';
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import type { Server } from 'node:http';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { OrderedMap } from 'immutable';
+import { identity, map, pipe } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { clock } from '../../adapters/clock/clock.js';
 import { valueCodec } from '../../adapters/codec/values.js';
@@ -16,6 +17,7 @@ import {
 import type { StateMachine } from '../../adapters/state-machine/state-machine.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import { diskStore } from '../../adapters/storage/disk/disk-store.js';
+import type { StorageAction } from '../../lib/index.js';
 import { loop, raft } from '../../lib/index.js';
 import { newFolder } from '../storage/disk/history.js';
 
@@ -24,6 +26,8 @@ type Row = readonly [string, { readonly note: string }];
 interface Shape {
   readonly of: (rows: readonly Row[]) => unknown;
   readonly save?: (state: State) => State | Promise<State>;
+  /** An operator before the store applies it to the data of each snapshot. */
+  readonly convert?: (data: State) => State;
 }
 
 interface State {
@@ -44,7 +48,7 @@ const rowsOf = (length: number): Row[] =>
   Array.from({ length }, (_, id) => [`k${id}`, { note: `${id}`.padEnd(1000) }]);
 
 /** A command replaces the rows by that many, and 0 keeps them. */
-async function cluster(ids: readonly string[], { of, save }: Shape) {
+async function cluster(ids: readonly string[], { of, save, convert = identity }: Shape) {
   const base = newFolder();
   const servers = new Map(ids.map((id) => [id, createServer().listen(0, '127.0.0.1')]));
   await Promise.all([...servers.values()].map((server) => once(server, 'listening')));
@@ -69,7 +73,13 @@ async function cluster(ids: readonly string[], { of, save }: Shape) {
     const [snapshots, errors]: [number[], unknown[]] = [[], []];
     const subscription = loop(raft({ id, ...founders, limits, ...store.recovered }), {
       clock: clock(),
-      storage: store.storage,
+      storage: pipe(
+        map(({ snapshot, ...action }: StorageAction<readonly number[], State>) => ({
+          ...action,
+          snapshot: snapshot && { ...snapshot, data: convert(snapshot.data) },
+        })),
+        store.storage,
+      ),
       network: websocketNetwork({ ...common, id, peers, sockets }),
       stateMachine: machine.adapter,
     }).subscribe({
@@ -87,7 +97,9 @@ async function cluster(ids: readonly string[], { of, save }: Shape) {
     readdirSync(join(base, id)).filter((name) => name.startsWith('snapshot-'));
   const a = await start('a');
   await vi.waitFor(() => a.machine.dispatch(4000), patience);
-  return { a, start, files };
+  const texts = (id: string): string[] =>
+    files(id).map((name) => readFileSync(join(base, id, name), 'latin1'));
+  return { a, start, files, texts };
 }
 
 const list: Shape = { of: (rows) => rows };
@@ -117,13 +129,23 @@ it.each<[string, Shape]>([
   }
 });
 
-it('writes the file before the log gets the snapshot, so that commands need not wait', async () => {
+it('encodes the state before the log gets the snapshot, so that commands need not wait', async () => {
   const { a, files } = await cluster(['a'], list);
   const index = a.machine.takeSnapshot();
   expect(a.snapshots).toEqual([]);
   await a.machine.dispatch(0);
   await expect.poll(() => a.snapshots, patience).toEqual([index]);
-  expect(files('a')).toEqual([expect.stringMatching(/^snapshot-[0-9a-f]{64}$/)]);
+  const file: unknown = expect.stringMatching(/^snapshot-[0-9a-f]{64}$/);
+  await expect.poll(() => files('a'), patience).toEqual([file]);
+});
+
+it('writes only the data that an operator before the store passes on', async () => {
+  const convert = (): State => ({ rows: 'encrypted', count: 0 });
+  const { a, texts } = await cluster(['a'], { ...list, convert });
+  const index = a.machine.takeSnapshot();
+  await expect.poll(() => a.snapshots, patience).toEqual([index]);
+  await a.machine.dispatch(0);
+  expect(texts('a').map((text) => text.includes('encrypted'))).toEqual([true]);
 });
 
 it('gives the log a small state at once', async () => {

@@ -33,7 +33,8 @@ import { readRawSnapshot } from './first-release.js';
 import type { LoggedFile, SnapshotFile } from './log-blocks.js';
 import { SnapshotFiles } from './snapshot-files.js';
 
-export type FileOrBytes = SnapshotFile | Uint8Array;
+/** The bytes of an encoded state are a list of parts. */
+export type FileOrBytes = SnapshotFile | Uint8Array[];
 
 /** Encoding a larger state in one step can block a leader for as long as an election timeout. */
 const largeBytes = 32 << 20;
@@ -41,8 +42,8 @@ const largeBytes = 32 << 20;
 /** As a `SnapshotStore`, for `saveAndLoad` and `websocketNetwork`, it takes both kinds of data. */
 export class EncodedFiles<S> extends SnapshotFiles {
   private readonly states: SnapshotStore<S>;
-  /** The file that `prepare` has written for a state. Null: it is encoded in one step. */
-  private readonly prepared = new WeakMap<object, LoggedFile | null>();
+  /** The bytes that `prepare` has encoded for a state. Null: it is encoded in one step. */
+  private prepared = new WeakMap<object, Uint8Array[] | null>();
   private readonly scheduler = currentScheduler();
   private readonly closed$ = new ReplaySubject<void>(1);
   private hasWarned = false;
@@ -82,11 +83,11 @@ export class EncodedFiles<S> extends SnapshotFiles {
     return isSnapshotFile(data) ? null : outgoingStepsOf(this.states, data);
   }
 
-  /** See `SnapshotEncoding`. Rejects with a StoreError. */
+  /** See `SnapshotEncoding`. */
   prepare(data: S): Promise<void> | undefined {
     if (!isObject(data) || isSnapshotFile(data)) return undefined;
     const steps = encodeLarge(data, this.given ?? valueCodec<S>());
-    return steps === null ? void this.prepared.set(data, null) : this.writeLarge(data, steps);
+    return steps === null ? void this.prepared.set(data, null) : this.encodeInTurns(data, steps);
   }
 
   isPrepared(data: S): boolean {
@@ -100,10 +101,8 @@ export class EncodedFiles<S> extends SnapshotFiles {
 
   encodeState(data: S): FileOrBytes {
     if (isSnapshotFile(data)) return data;
-    const file = this.prepared.get(data as object);
-    // The next snapshot deletes the file, so it serves only once.
-    this.prepared.delete(data as object);
-    if (file) return file;
+    const parts = this.prepared.get(data as object);
+    if (parts) return parts;
     const bytes = copyOfBytes(this.codecOf(this.given).encode(data));
     if (bytes.length > largeBytes && !this.hasWarned) {
       this.hasWarned = true;
@@ -112,13 +111,15 @@ export class EncodedFiles<S> extends SnapshotFiles {
           'step can cause elections: use valueCodec() as snapshots, or replica()',
       );
     }
-    return bytes;
+    return [bytes];
   }
 
   /** Writes the files that the actions need. Rejects with a StoreError. */
   async write<C>(
     actions: readonly StorageAction<C, FileOrBytes>[],
   ): Promise<StorageAction<C, LoggedFile>[]> {
+    // This also frees the bytes of a state that an operator has replaced by other data.
+    this.prepared = new WeakMap();
     const logged: StorageAction<C, LoggedFile>[] = [];
     for (const action of actions) {
       const { snapshot } = action;
@@ -153,18 +154,15 @@ export class EncodedFiles<S> extends SnapshotFiles {
     return { ...snapshot, data: decoding(() => decoder.end()) };
   }
 
-  private async writeLarge(data: object, steps: Steps<Uint8Array[] | null>): Promise<void> {
+  private async encodeInTurns(data: object, steps: Steps<Uint8Array[] | null>): Promise<void> {
     const parts$ = inTurns(steps, this.scheduler).pipe(takeUntil(this.closed$));
     const parts = await firstValueFrom(parts$, { defaultValue: null });
-    this.prepared.set(data, parts && (await this.writeFile(parts)));
+    this.prepared.set(data, parts);
   }
 
   private async fileOf(data: FileOrBytes): Promise<LoggedFile> {
-    return data instanceof Uint8Array ? this.writeFile([data]) : data;
-  }
-
-  private async writeFile(parts: readonly Uint8Array[]): Promise<LoggedFile> {
-    const file = await writeSnapshot<SnapshotFile>(chunksOf(parts), this);
+    if (!Array.isArray(data)) return data;
+    const file = await writeSnapshot<SnapshotFile>(chunksOf(data), this);
     return { ...file, codec: this.given === undefined ? 'default' : 'given' };
   }
 
@@ -177,5 +175,5 @@ export class EncodedFiles<S> extends SnapshotFiles {
 export function haveFiles<C>(
   actions: readonly StorageAction<C, FileOrBytes>[],
 ): actions is readonly StorageAction<C, SnapshotFile>[] {
-  return actions.every(({ snapshot }) => !(snapshot?.data instanceof Uint8Array));
+  return actions.every(({ snapshot }) => !Array.isArray(snapshot?.data));
 }
