@@ -114,8 +114,8 @@ export function* chunksOf(parts: readonly Uint8Array[], from = 0): Generator<Uin
 }
 
 /**
- * Decodes a snapshot while its chunks arrive, wherever they are cut. A large state comes back
- * frozen, so that `stateMachine` need not visit it again. The methods throw what the codec throws.
+ * Decodes a snapshot while its chunks arrive, wherever they are cut. The methods throw what the
+ * codec throws.
  */
 export class ChunksDecoder<S> {
   /** What is not decoded yet. */
@@ -145,7 +145,7 @@ export class ChunksDecoder<S> {
     if (wasSmall) {
       const start = joinBytes(this.chunks);
       const isOpen = headOf(start) === heads.open;
-      if (isOpen) this.list = new ListDecoder(options);
+      if (isOpen) this.list = new ListDecoder(options, false);
       this.chunks = [isOpen ? start.subarray(heads.open.length) : start];
     }
     if (this.list !== null) for (const each of this.chunks.splice(0)) this.list.add(each);
@@ -168,7 +168,7 @@ function asLarge(data: unknown): unknown {
 /** `unseal` in steps, with a frozen result. Throws a DecodeError. */
 export function* unsealLarge(sealed: SealedState, options: PiecesOptions): Steps<unknown> {
   const bytes = sealed.$sealedState;
-  const list = new ListDecoder(options);
+  const list = new ListDecoder(options, true);
   for (const chunk of chunksOf([bytes.subarray(headOf(bytes)?.length)])) {
     list.add(chunk);
     yield;
@@ -185,8 +185,8 @@ class ListDecoder {
   /** Null before the header of the list. */
   private piecesLeft: number | null = null;
 
-  constructor(options: PiecesOptions) {
-    this.decoder = new PiecesDecoder(options);
+  constructor(options: PiecesOptions, freezes: boolean) {
+    this.decoder = new PiecesDecoder(options, freezes);
   }
 
   add(chunk: Uint8Array): void {

@@ -30,7 +30,7 @@ export const sealsWith = /* @__PURE__ */ shared(
   new WeakMap<object, ImmutableCollection>(),
 );
 
-/** The data of snapshots that were decoded in steps. It is sealed, or else frozen throughout. */
+/** The data of snapshots that were decoded in steps. `stateMachine` also loads it in steps. */
 export const largeStates = /* @__PURE__ */ shared('largeStates', new WeakSet());
 
 type Open = (sealed: SealedState) => unknown;

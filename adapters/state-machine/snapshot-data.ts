@@ -6,6 +6,7 @@ import { currentScheduler } from '../clock/turn-scheduler.js';
 import { estimateSize } from '../codec/estimate-size.js';
 import type { ForStateMachine } from '../codec/for-state-machine.js';
 import { freeze, freezeState, isChangeInPlace } from '../codec/freeze.js';
+import { freezeLarge } from '../codec/freeze-large.js';
 import type { ImmutableCollection } from '../codec/immutable.js';
 import { findImmutable, immutableIn } from '../codec/immutable.js';
 import { copyToDecode } from '../codec/isolation.js';
@@ -72,8 +73,9 @@ export function withSnapshotData<State, Command, Result, Batch, Data>(
     if (pieces && isInPieces(data)) return pieces.load(data);
     const checked = (state: unknown): State => stateOf(state, initialState) as State;
     if (!largeStates.has(data as object)) return freeze(checked(opened(data, immutable)));
-    if (!isSealed(data)) return checked(opened(data, immutable));
-    const steps = unsealLarge(data, { immutable: immutable() });
+    const steps = isSealed(data)
+      ? unsealLarge(data, { immutable: immutable() })
+      : freezeLarge(opened(data, immutable));
     const end$ = machine.appliedIndex$.pipe(ignoreElements(), endWith(null));
     return firstValueFrom(inTurns(steps, scheduler).pipe(map(checked), takeUntil(end$)));
   };

@@ -2,6 +2,7 @@
 import { OrderedMap } from 'immutable';
 import { describe, expect, it } from 'vitest';
 import { joinBytes } from '../../adapters/codec/containers.js';
+import { freezeLarge } from '../../adapters/codec/freeze-large.js';
 import type { Steps } from '../../adapters/codec/large-state.js';
 import {
   ChunksDecoder,
@@ -44,12 +45,27 @@ it.each<[string, object]>([
   ['an object with many keys', Object.fromEntries(entries)],
   ['a Map', new Map(entries)],
   ['a text', { text: 'x'.repeat(3e6), zero: -0 }],
-])('%s comes back from the codec of 0.8, and frozen from its chunks', (_, state) => {
+])('%s comes back from the codec of 0.8, and unfrozen from its chunks', (_, state) => {
   const bytes = bytesOf(state) as Uint8Array;
   expect(snapshotCodec(codec).decode(bytes)).toEqual(state);
   const copy = decode(bytes, 100_000);
   expect(copy).toEqual(state);
-  expect(Object.isFrozen(copy)).toBe(true);
+  expect(Object.isFrozen(copy)).toBe(false);
+});
+
+it('freezes each part of a large state, in several steps', () => {
+  const [key, value, member, inner, date] = [{}, {}, {}, [{}], new Date(0)];
+  const [map, set] = [new Map([[key, value]]), new Set([member])];
+  const list = Array.from({ length: 10_000 }, (_, id) => ({ id }));
+  const state = { list, map, set, date, bytes: new Uint8Array(1), nested: { inner }, again: inner };
+  const steps = freezeLarge(state);
+  expect(steps.next().done).toBe(false);
+  expect(finish(steps)).toBe(state);
+  const parts = [state, list, ...list, key, value, member, inner, ...inner];
+  expect(parts.filter((part) => !Object.isFrozen(part))).toEqual([]);
+  for (const change of [() => map.clear(), () => set.clear(), () => date.setTime(1)]) {
+    expect(change).toThrow("can't be changed in place");
+  }
 });
 
 it('a Map has the same bytes as in one step', () => {
@@ -61,7 +77,7 @@ it('a Map has the same bytes as in one step', () => {
 it.each([31, 65_537, large.length])('decodes chunks of %i bytes', (length) => {
   const copy = decode(large, length) as { rows: typeof rows };
   expect(copy).toEqual({ rows });
-  expect(copy.rows.every((row) => Object.isFrozen(row))).toBe(true);
+  expect(copy.rows.some((row) => Object.isFrozen(row))).toBe(false);
 });
 
 it('decodes a large plain value, as 0.8 has written it', () => {

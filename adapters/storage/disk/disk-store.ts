@@ -108,8 +108,8 @@ export function diskStore(
  *
  * With the codec `snapshots`, the store saves and recovers the state itself, so it fits each
  * network, `customReplica` and a room. A `valueCodec` encodes a large state in short steps, while
- * commands go on, and recovers it frozen. Any other codec works in one step, and later writes wait
- * for its file. If the codec throws, the store warns, and keeps the log instead.
+ * commands go on. Any other codec works in one step. Later writes wait for the file. If the codec
+ * throws, the store warns, and keeps the log instead.
  *
  * @example
  * ```ts
