@@ -2,6 +2,7 @@
  * Gives a state machine its `applied$` and the limit of its state. The nodes of replicas and rooms
  * run without this file.
  */
+import type { Term } from '../../lib/position.js';
 import { AppliedEvents } from './applied-events.js';
 import { stateMachineOf } from './assemble.js';
 import { CheckedReducer } from './checked-reducer.js';
@@ -25,10 +26,12 @@ export function observedMachineOf<State, Command, Result, Batch, Data>(
     if (events.beforeCommand(at)) events.add({ at, command, error });
   });
   let appliedState = (): State => settings.initialState;
+  let currentTerm = (): Term => 0;
   const trial = (): Trial<Command, Result, Batch> | null =>
     (machine.requests as Requests<State, Command, Result, Batch, Data>).trial;
   const guard: HeapGuard<Command, Result, Batch> = new HeapGuard(settings, {
     readState: () => trial()?.tip?.readState?.() ?? appliedState(),
+    term: () => currentTerm(),
     resume: () => trial()?.resume(),
   });
   const machine = stateMachineOf<State, Command, Result, Batch, Data>({
@@ -52,6 +55,7 @@ export function observedMachineOf<State, Command, Result, Batch, Data>(
     ...(settings.isFrozen && { beginTrial: () => guard.around(checked.tip()) }),
     onLink: (link, state) => {
       appliedState = state;
+      currentTerm = () => link.node?.currentTerm ?? 0;
       // Any other state may change while it is measured, and may share or hide its objects.
       if (settings.isFrozen) guard.start();
       const initialDigest = checked.open(link, state);

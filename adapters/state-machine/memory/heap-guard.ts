@@ -5,7 +5,7 @@
  */
 import type { SchedulerLike } from 'rxjs';
 import { Subscription } from 'rxjs';
-import type { LogPosition } from '../../../lib/position.js';
+import type { LogPosition, Term } from '../../../lib/position.js';
 import { currentScheduler, isInDiagram } from '../../clock/turn-scheduler.js';
 import type { RequestError } from '../../errors.js';
 import type { StateMachineSettings } from '../options.js';
@@ -31,6 +31,7 @@ type Settings<Command, Batch> = Pick<
 export interface Guarded {
   /** On a leader, the state at the end of its log. */
   readState(): unknown;
+  term(): Term;
   /** Asks again for the batch that waits. */
   resume(): void;
 }
@@ -40,7 +41,8 @@ export class HeapGuard<Command, Result, Batch> {
   private heap: StateSize | null = null;
   private readonly scheduler: SchedulerLike = currentScheduler();
   private timer = Subscription.EMPTY;
-  private waitsSince: number | null = null;
+  /** When batches began to wait. It counts only in that term. */
+  private wait: { readonly since: number; readonly term: Term } | null = null;
   /** What `isReady` has found. Null: there is room. */
   private refusal: RequestError | null = null;
 
@@ -96,10 +98,11 @@ export class HeapGuard<Command, Result, Batch> {
     const budget = heap.budget();
     const isFree = hasRoom(heap, budget, 0);
     const isCertain = isFree || (!fits(budget) && heap.isMeasured);
-    if (isCertain) this.waitsSince = null;
+    const term = this.machine.term();
+    if (isCertain || this.wait?.term !== term) this.wait = null;
     if (isFree || commands.every((command) => this.shrinks(command))) return true;
-    if (!isCertain) this.waitsSince ??= scheduler.now();
-    if (this.waitsSince !== null && scheduler.now() < this.waitsSince + waitMs.longest) {
+    if (!isCertain) this.wait ??= { since: scheduler.now(), term };
+    if (this.wait !== null && scheduler.now() < this.wait.since + waitMs.longest) {
       this.timer.unsubscribe();
       this.timer = scheduler.schedule(() => this.machine.resume(), waitMs.step);
       return false;
