@@ -99,6 +99,7 @@ describe('a page with a room', () => {
   });
 
   it.each([
+    'network/channel/large-snapshots',
     'reducer/state/first-snapshot',
     'replica/duties/address-book',
     'replica/duties/administration',

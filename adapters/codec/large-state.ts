@@ -89,6 +89,11 @@ function headerOf(types: ReadonlyMap<number, number>, length: number): Uint8Arra
   return Uint8Array.of(type, ...digits);
 }
 
+/** Whether a `ChunksDecoder` is worth its steps. */
+export function isLarge(bytes: Uint8Array): boolean {
+  return bytes.length > small.bytes;
+}
+
 export function lengthOf(parts: readonly Uint8Array[]): number {
   return parts.reduce((sum, { length }) => sum + length, 0);
 }

@@ -13,6 +13,7 @@ import { TwinCheck } from './twins.js';
 export function networkOnChannels<C, S>(
   settings: ChannelSettings<C, S>,
   { onEvent, onUnsendable }: Reports,
+  transfer: typeof transferSnapshot<C, S> = transferSnapshot,
 ): Network<C, S> {
   const { commands, maxFrameBytes } = settings;
   const codec = withoutClusterId(messageCodec(commands));
@@ -27,7 +28,7 @@ export function networkOnChannels<C, S>(
         twins.onSent(message);
         sender.sendMessage(to, bytes, message);
       },
-      transfer: (install) => transferSnapshot(install, sender, settings, report, onUnsendable),
+      transfer: (install) => transfer(install, sender, settings, report, onUnsendable),
       input$: listen(sender, streams, twins, settings, report),
       close: () => {
         detach();

@@ -8,12 +8,12 @@
 import { Observable } from 'rxjs';
 import { ConfigError } from '../../../lib/config.js';
 import { warnOfExtensions } from '../../codec/extensions.js';
-import { snapshotCodec } from '../../codec/state-codec.js';
 import type { WithoutCodecs } from '../../codec/values.js';
 import { withCodecs } from '../../codec/values.js';
 import { withWarnings } from '../lasting-faults.js';
 import type { Network } from '../network.js';
 import { networkOnChannels } from './assemble.js';
+import { snapshotSettingsOf, transferWith } from './large-snapshots.js';
 import type { ChannelNetworkOptions, PeerChannel } from './options.js';
 import { channelSettingsOf } from './options.js';
 
@@ -68,10 +68,16 @@ export function channelNetwork<C, S>(
     const text = "it must be a codec such as valueCodec(), because channelNetwork can't send files";
     throw new ConfigError('snapshots', `${text}. Give the store the same codec`);
   }
-  const settings = channelSettingsOf({ ...options, snapshots: snapshotCodec(options.snapshots) });
+  const settings = {
+    ...channelSettingsOf(options),
+    ...snapshotSettingsOf<C, S>(options.snapshots),
+  };
   const channels = Object(options.channels) as { readonly $silenceCauses?: string };
   const causes = channels.$silenceCauses ?? silenceCauses;
-  return withWarnings(settings, causes, (reports) => networkOnChannels(settings, reports));
+  const transfer = transferWith<C, S>(options.snapshots);
+  return withWarnings(settings, causes, (reports) =>
+    networkOnChannels(settings, reports, transfer),
+  );
 }
 
 /** For `channels` that have no `$silenceCauses` of their own. */

@@ -10,7 +10,7 @@ import { withClusterId } from '../network.js';
 import { decodeNote, withNote } from '../tried-note.js';
 import type { Content, Envelope } from './frames.js';
 import { clusterIdOffset, frameOf, validateFrame } from './frames.js';
-import type { Channel, ChannelSettings, PeerChannel } from './options.js';
+import type { Channel, ChannelSettings, Inputs, PeerChannel } from './options.js';
 import type { ChannelSender } from './outgoing.js';
 import { partBytes, PartReader } from './parts.js';
 import type { ChannelStreams } from './streams.js';
@@ -25,7 +25,8 @@ export function listen<C, S>(
   report: (event: NetworkEvent) => void,
 ): Observable<NetworkInput<C, S>> {
   return new Observable((subscriber) => {
-    const read = frameReader(settings, report, (input) => subscriber.next(input));
+    const inputs: Inputs<C, S> = settings.inputsOf?.(subscriber, sender, report) ?? subscriber;
+    const read = frameReader(settings, report, (input) => inputs.next(input));
     const readPart = partReader(settings, report);
     const onFrame = (channel: Channel, data: unknown, peer: NodeId | null): void => {
       const frame = subscriber.closed ? null : read(data, peer);
@@ -45,6 +46,7 @@ export function listen<C, S>(
           sender.progress$.next(from);
           for (const each of readPart(frame)) onFrame(channel, each, peer);
         }
+        if (inputs.holdsAnswer?.(channel, frame)) return;
         sender.post(channel, [from], { type: 'answer', ask: frame.ask });
       }
     };

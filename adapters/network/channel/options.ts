@@ -1,10 +1,13 @@
 /** The options of the network over channels, and their defaults. */
-import type { Observable, SchedulerLike } from 'rxjs';
+import type { Observable, SchedulerLike, Subscriber } from 'rxjs';
 import { asyncScheduler } from 'rxjs';
+import type { NetworkInput } from '../../../lib/input.js';
 import type { NodeId } from '../../../lib/position.js';
 import type { Codec } from '../../codec/values.js';
 import type { NetworkEvent } from '../network.js';
 import { checkNetworkSettings } from '../network.js';
+import type { Frame } from './frames.js';
+import type { ChannelSender } from './outgoing.js';
 
 export type Listener = (event: { readonly data: unknown }) => void;
 
@@ -71,9 +74,21 @@ export interface ChannelNetworkOptions<C, S> {
   readonly scheduler?: SchedulerLike;
 }
 
-/** The options with their defaults. */
+/** Takes the inputs of one subscription. */
+export interface Inputs<C, S> {
+  next(input: NetworkInput<C, S>): void;
+  /** If it returns true, it answers the frame later. */
+  holdsAnswer?(channel: Channel, frame: Frame): boolean;
+}
+
+/** The options with their defaults, and the hook of `large-snapshots.ts`. */
 export type ChannelSettings<C, S> = Required<Omit<ChannelNetworkOptions<C, S>, 'onEvent'>> & {
   readonly onEvent?: (event: NetworkEvent) => void;
+  inputsOf?(
+    subscriber: Subscriber<NetworkInput<C, S>>,
+    sender: ChannelSender,
+    report: (event: NetworkEvent) => void,
+  ): Inputs<C, S>;
 };
 
 /** Throws a RangeError that names the option. */
