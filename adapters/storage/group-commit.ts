@@ -140,7 +140,8 @@ export function storeOf<C, S, Stored>(options: {
   const write = (actions: readonly StorageAction<C, S>[]): Promise<void> => {
     if (closed) throw new StoreError('failed', where, 'the store is closed: open a new one');
     isWrittenByHand ??= (actions[0] as FirstWrite).startedFrom === undefined;
-    return encoder.prepare(actions)?.then(() => encodeAndWrite(actions)) ?? encodeAndWrite(actions);
+    const prepared = options.snapshots.prepareAll?.(actions);
+    return prepared?.then(() => encodeAndWrite(actions)) ?? encodeAndWrite(actions);
   };
   const encodeAndWrite = (actions: readonly StorageAction<C, S>[]): Promise<void> => {
     try {

@@ -14,7 +14,8 @@ export interface SnapshotEncoding<S, Stored> {
    * is no such work.
    */
   prepare?(data: S): Promise<void> | undefined;
-  isPrepared?(data: S): boolean;
+  /** `prepare` for the snapshots of a batch that still need it. Call it before `encode`. */
+  prepareAll?(actions: readonly StorageAction<unknown, S>[]): Promise<unknown> | undefined;
   /** Whether the log in the store has this position. */
   isInLog(position: LogPosition): boolean;
 }
@@ -25,18 +26,6 @@ export class SnapshotEncoder<S, Stored> {
   private hasWarned = false;
 
   constructor(private readonly encoding: SnapshotEncoding<S, Stored>) {}
-
-  /** Call it before `encode`. Returns a promise if a large state has yet to be prepared. */
-  prepare<C>(actions: readonly StorageAction<C, S>[]): Promise<unknown> | undefined {
-    const { encoding } = this;
-    let all: Promise<unknown> | undefined;
-    for (const { snapshot } of actions) {
-      if (!snapshot || encoding.isPrepared?.(snapshot.data) === true) continue;
-      const prepared = encoding.prepare?.(snapshot.data);
-      if (prepared !== undefined) all = Promise.all([all, prepared]);
-    }
-    return all;
-  }
 
   /** Throws for a snapshot that can't be encoded, unless the log has all that it covers. */
   encode<C>(actions: readonly StorageAction<C, S>[]): StorageAction<C, Stored>[] {

@@ -246,7 +246,7 @@ async function openStore<C, S>(
     snapshots: {
       encode: (data) => snapshots.encodeState(data),
       prepare: (data) => snapshots.prepare(data),
-      isPrepared: (data) => snapshots.isPrepared(data),
+      prepareAll: (actions) => snapshots.prepareAll(actions),
       isInLog: (position) => log.has(position),
     },
     write: async (actions) => {

@@ -90,8 +90,15 @@ export class EncodedFiles<S> extends SnapshotFiles {
     return steps === null ? void this.prepared.set(data, null) : this.encodeInTurns(data, steps);
   }
 
-  isPrepared(data: S): boolean {
-    return this.prepared.has(data as object);
+  /** See `SnapshotEncoding`. */
+  prepareAll(actions: readonly StorageAction<unknown, S>[]): Promise<unknown> | undefined {
+    let all: Promise<unknown> | undefined;
+    for (const { snapshot } of actions) {
+      if (!snapshot || this.prepared.has(snapshot.data as object)) continue;
+      const prepared = this.prepare(snapshot.data);
+      if (prepared !== undefined) all = Promise.all([all, prepared]);
+    }
+    return all;
   }
 
   override close(): Promise<void> {
