@@ -46,7 +46,7 @@ export interface SnapshotWriter<S> {
 /** Takes the next piece only when the one before it is written. */
 export async function writeSnapshot<S>(
   pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-  store: SnapshotStore<S>,
+  store: Pick<SnapshotStore<S>, 'create'>,
 ): Promise<S> {
   const writer = store.create();
   try {

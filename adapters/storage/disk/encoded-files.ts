@@ -169,7 +169,7 @@ export class EncodedFiles<S> extends SnapshotFiles {
 
   private async fileOf(data: FileOrBytes): Promise<LoggedFile> {
     if (!Array.isArray(data)) return data;
-    const file = await writeSnapshot<SnapshotFile>(chunksOf(data), this);
+    const file = await writeSnapshot(chunksOf(data), { create: () => this.createWriter(true) });
     return { ...file, codec: this.given === undefined ? 'default' : 'given' };
   }
 

@@ -71,6 +71,11 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
   constructor(private readonly folder: string) {}
 
   create(): SnapshotWriter<SnapshotFile> {
+    return this.createWriter(false);
+  }
+
+  /** `holdsUpLog`: the log waits for this file, so it is synced only at its end. */
+  protected createWriter(holdsUpLog: boolean): SnapshotWriter<SnapshotFile> {
     const publish = (path: string, snapshot: SnapshotFile): Promise<void> =>
       this.change(async () => {
         await renameFile(path, snapshotPath(this.folder, snapshot)).catch((error: unknown) => {
@@ -87,6 +92,7 @@ export class SnapshotFiles implements SnapshotStore<SnapshotFile> {
       publish,
       () => this.writers?.delete(writer),
       () => this.logBytes,
+      holdsUpLog,
     );
     if (this.writers === null) void writer.abort();
     else this.writers.add(writer);
@@ -236,6 +242,7 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
     private readonly publish: (path: string, snapshot: SnapshotFile) => Promise<void>,
     private readonly onEnd: () => void,
     private readonly logBytes: () => number,
+    private readonly holdsUpLog: boolean,
   ) {
     this.logStart = this.logAtLastStep = logBytes();
     this.path = join(folder, `${nameOf(randomBytes(8).toString('hex'))}.part`);
@@ -256,6 +263,7 @@ class FileWriter implements SnapshotWriter<SnapshotFile> {
     await this.attempt(async (file) => {
       await writeWhole(file, piece, this.bytes);
       this.bytes += piece.length;
+      if (this.holdsUpLog) return;
       const stepBytes = this.bytes - this.synced;
       if (stepBytes < (this.isThrottled ? bytesPerSync.throttled : bytesPerSync.fullSpeed)) return;
       this.synced = this.bytes;
