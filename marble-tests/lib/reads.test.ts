@@ -28,6 +28,7 @@ import {
   roleChanged,
   sentTo,
   settle,
+  snapshotTaken,
   started,
   timedOut,
   vote,
@@ -220,6 +221,22 @@ describe('a leader steps down', () => {
 });
 
 describe('the check of the quorum', () => {
+  it.each([
+    ['waits eight times as long for the write of a snapshot', true, 24],
+    ['waits no longer for a quorum during that write', false, 3],
+  ])('%s', (_, isAnswered, heartbeats) => {
+    const node = leading(checkingQuorum, 'b');
+    settle(node, committedMarker);
+    settle(node, timedOut);
+    expect(only(handle(node, snapshotTaken(2)), 'persist')).toHaveLength(1);
+    let beats = 0;
+    for (; node.role === 'leader' && beats < 100; beats += 1) {
+      if (isAnswered) handle(node, answer(2 + beats));
+      handle(node, timedOut);
+    }
+    expect(beats).toBe(heartbeats);
+  });
+
   it('starts again with each leadership', () => {
     const node = leading(checkingQuorum, 'b');
     settle(node, timedOut);
