@@ -19,6 +19,7 @@ import type { SealOf } from '../codec/state-codec.js';
 import { offerSealOf, seal, sealSaved, unseal } from '../codec/state-codec.js';
 import { errorMessage, ReducerVersionError } from '../errors.js';
 import { detach } from './detach.js';
+import { maxDecodedLogBytes } from './memory/heap.js';
 import type { StateMachineOptions, StateMachineSettings } from './options.js';
 import { byteLength } from './options.js';
 import type { StateMachine } from './state-machine.js';
@@ -31,7 +32,7 @@ import { observedMachineOf } from './with-applied.js';
 export function withSnapshotData<State, Command, Result, Batch, Data>(
   options: Pick<
     StateMachineOptions<State, Command, Result, Batch, Data>,
-    'save' | 'load' | 'sizeOfSnapshot'
+    'save' | 'load' | 'sizeOfSnapshot' | 'snapshotEvery'
   >,
   given: StateMachineSettings<State, Command, Result, Batch, Data>,
 ): StateMachine<State, Command, Result, Batch, Data> {
@@ -44,8 +45,11 @@ export function withSnapshotData<State, Command, Result, Batch, Data>(
   let offered: ForStateMachine | undefined;
   const prepared = <T>(data: T): T | Promise<T> =>
     offered?.prepareSnapshot?.(data)?.then(() => data) ?? data;
+  const bytes =
+    options.snapshotEvery?.bytes ?? Math.min(given.snapshotEvery.bytes, maxDecodedLogBytes());
   const settings: typeof given = {
     ...given,
+    snapshotEvery: { ...given.snapshotEvery, bytes },
     sizeOfSnapshot: options.sizeOfSnapshot ?? sizeOf,
     onStore: (offer) => {
       offered = offer;

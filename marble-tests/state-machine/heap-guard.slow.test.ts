@@ -6,7 +6,7 @@ import { expect, it } from 'vitest';
 
 /** A number adds that many records, 'swap' replaces some, and any other value adds itself. */
 const prelude = `
-  import { filter, firstValueFrom, share } from 'rxjs';
+  import { filter, firstValueFrom, share, tap } from 'rxjs';
   import { loop, raft, selectRole } from './lib/index.js';
   import { clock } from './adapters/clock/index.js';
   import { memoryNetwork } from './adapters/network/memory-network.js';
@@ -27,7 +27,9 @@ const prelude = `
   const network = memoryNetwork().node('a');
   const adapters = { clock: clock(), storage, network, stateMachine: machine.adapter };
   const core = raft({ id: 'a', initialVoters: ['a'], ...recovered });
-  const role$ = loop(core, adapters).pipe(selectRole(), share());
+  let snapshots = 0;
+  const counting = tap(({ type, snapshot }) => (snapshots += type === 'persist' && !!snapshot));
+  const role$ = loop(core, adapters).pipe(counting, selectRole(), share());
   const node = role$.subscribe();
   await firstValueFrom(role$.pipe(filter((role) => role === 'leader')));
   const outcomeOf = (command) => machine.dispatch(command).then(() => 'ok', ({ name }) => name);
@@ -81,6 +83,17 @@ it('of a batch for a full state, only the commands that shrink it are applied', 
     machine.requests.release();
     return [await Promise.all(batch), machine.state];`);
   expect(outcomes).toEqual([['StateFull', 'ok', 'StateFull'], []]);
+});
+
+it('takes a snapshot when the log has a sixteenth of a small heap', async () => {
+  const counts = await run(`
+    const log = async (megabytes) => {
+      await send(1, 10 * megabytes, () => 'x'.repeat(100_000));
+      await outcomeOf('clear');
+      return snapshots;
+    };
+    return [await log(9), await log(2)];`);
+  expect(counts).toEqual([0, 1]);
 });
 
 it('a state that fits refuses nothing, however much garbage its commands leave', async () => {

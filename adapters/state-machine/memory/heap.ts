@@ -35,17 +35,26 @@ export function hasHeapLimit(): boolean {
   }
 }
 
+function ownLimit(): number {
+  const flags = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
+  const { getHeapStatistics } = process.getBuiltinModule('node:v8');
+  const { heap_size_limit: heapLimit } = getHeapStatistics();
+  const { resourceLimits } = process.getBuiltinModule('node:worker_threads');
+  return oldGenerationLimit(heapLimit, flags, resourceLimits.maxOldGenerationSizeMb);
+}
+
+/** The decoded log of a bare `stateMachine` is on the heap, next to two states on a follower. */
+export function maxDecodedLogBytes(): number {
+  return hasHeapLimit() ? Math.floor(ownLimit() / 16) : Infinity;
+}
+
 let shared: StateSize | undefined;
 
 /** The states of a process share one budget. Deno and Bun get only the limits for commands. */
 export function sharedStateSize(): StateSize {
   if (shared !== undefined) return shared;
-  const flags = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
-  const { getHeapStatistics } = process.getBuiltinModule('node:v8');
-  const { heap_size_limit: heapLimit } = getHeapStatistics();
-  const { resourceLimits } = process.getBuiltinModule('node:worker_threads');
   const { PerformanceObserver } = process.getBuiltinModule('node:perf_hooks');
-  const limit = oldGenerationLimit(heapLimit, flags, resourceLimits.maxOldGenerationSizeMb);
+  const limit = ownLimit();
   shared = new StateSize(limit, hasHeapLimit() ? usage : () => ({ heap: 0, young: 0, buffers: 0 }));
   new PerformanceObserver((list) => {
     if (list.getEntries().some(isMajorCollection)) shared?.onCollected();
