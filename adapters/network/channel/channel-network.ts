@@ -8,6 +8,7 @@
 import { Observable } from 'rxjs';
 import { ConfigError } from '../../../lib/config.js';
 import { warnOfExtensions } from '../../codec/extensions.js';
+import { snapshotCodec } from '../../codec/state-codec.js';
 import type { WithoutCodecs } from '../../codec/values.js';
 import { withCodecs } from '../../codec/values.js';
 import { withWarnings } from '../lasting-faults.js';
@@ -70,7 +71,7 @@ export function channelNetwork<C, S>(
   }
   const settings = {
     ...channelSettingsOf(options),
-    ...snapshotSettingsOf<C, S>(options.snapshots),
+    ...snapshotSettingsOf<C, S>(options.snapshots, snapshotCodec(options.snapshots)),
   };
   const channels = Object(options.channels) as { readonly $silenceCauses?: string };
   const causes = channels.$silenceCauses ?? silenceCauses;

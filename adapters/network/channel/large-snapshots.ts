@@ -17,7 +17,6 @@ import {
   isLarge,
   lengthOf,
 } from '../../codec/large-state.js';
-import { snapshotCodec } from '../../codec/state-codec.js';
 import type { Codec } from '../../codec/values.js';
 import { optionsOfValueCodec } from '../../codec/values.js';
 import { errorMessage } from '../../errors.js';
@@ -32,10 +31,11 @@ class Undecoded<S> {
   constructor(readonly steps: Steps<S>) {}
 }
 
+/** `whole` is the `snapshotCodec` of `codec`. */
 export function snapshotSettingsOf<C, S>(
   codec: Codec<S>,
+  whole: Codec<S>,
 ): Pick<ChannelSettings<C, S>, 'snapshots' | 'inputsOf'> {
-  const whole = snapshotCodec(codec);
   if (optionsOfValueCodec(codec) === undefined) return { snapshots: whole };
   const decode = (bytes: Uint8Array): S =>
     isLarge(bytes)
