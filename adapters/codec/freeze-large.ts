@@ -26,6 +26,6 @@ function itemsOf(container: object): Iterator<unknown>[] {
   return [valuesOf(container as Readonly<Record<string, unknown>>)];
 }
 
-function* valuesOf(record: Readonly<Record<string, unknown>>): Generator<unknown> {
+function* valuesOf(record: Readonly<Record<string, unknown>>): Generator {
   for (const key of Object.keys(record)) yield record[key];
 }
