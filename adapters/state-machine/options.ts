@@ -141,7 +141,8 @@ export interface StateMachineOptions<
     entries: LogEntries<Batch>,
   ) => LogEntries<Batch> | Promise<LogEntries<Batch>>;
   /**
-   * When to take a snapshot: see `SnapshotPolicy`. Default 65,536 entries, 64 MiB.
+   * When to take a snapshot: see `SnapshotPolicy`. Default 65,536 entries, and 64 MiB or a
+   * sixteenth of the heap.
    */
   readonly snapshotEvery?: SnapshotPolicy;
   /** The size of a snapshot's data. Default: that of a file, bytes or text, else an estimate. */
