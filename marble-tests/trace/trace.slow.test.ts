@@ -183,7 +183,7 @@ describe.each(ways)('the trace of a cluster, %s', (_, profile) => {
   });
 });
 
-const seeds = Number(process.env['RXRAFT_TRACES'] ?? sized({ gate: 8, campaign: 12 }));
+const seeds = Number(process.env['RXRAFT_TRACES'] ?? sized({ gate: 10, campaign: 12 }));
 
 describe('random traces', () => {
   it(`of ${seeds} runs with crashes, partitions, changes and snapshots are accepted`, async () => {
