@@ -21,25 +21,18 @@ export class PendingMap<Key, Value> {
     this.map.set(key, value);
   }
 
-  /** Returns whether it had the key. */
-  delete(key: Key): boolean {
-    if (!this.map.delete(key)) return false;
+  delete(key: Key): void {
+    this.map.delete(key);
     this.removals += 1;
     const { size } = this.map;
-    if (size > 0 && this.removals < minRemovals + 16 * size) return true;
+    if (size > 0 && this.removals < minRemovals + 16 * size) return;
     this.map = new Map(size > 0 ? this.map : null);
     this.removals = 0;
-    return true;
-  }
-
-  /** A copy, so the Map may change meanwhile. */
-  entries(): [Key, Value][] {
-    return [...this.map];
   }
 
   /** Removes all entries, and returns them. */
   takeAll(): [Key, Value][] {
-    const all = this.entries();
+    const all = [...this.map];
     this.map = new Map();
     return all;
   }
