@@ -17,7 +17,7 @@ import type { LogIndex, NodeId, Term } from '../../lib/position.js';
 import { entriesOfFields, fieldsOf, fieldsOfEntries, naturalOf, positionOf } from './entries.js';
 import { DecodeError, pack, packTemporary, unpackList } from './message-pack.js';
 import type { Keep } from './recent-bytes.js';
-import { encodedCommands, keptCommands, recentBytes } from './recent-bytes.js';
+import { encodedCommands, recentBytes } from './recent-bytes.js';
 import type { Codec } from './values.js';
 
 const kindOf = {
@@ -107,11 +107,10 @@ function packToSend<C>(entries: LogEntries<C>, commands: Codec<C>): Uint8Array {
 }
 
 function unpackReceived<C>(bytes: Uint8Array, commands: Codec<C>, keep: Keep): LogEntries<C> {
-  const fields = unpackList(bytes);
   const recent = recentBytes.get(commands);
-  const copies = recent ? keptCommands(fields, keep) : [];
+  const fields = unpackList(recent ? keep(bytes) : bytes);
   const entries = entriesOfFields(fields, commands);
-  recent?.add(entries, copies);
+  recent?.add(entries, encodedCommands(fields));
   return entries;
 }
 

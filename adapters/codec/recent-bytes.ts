@@ -23,7 +23,3 @@ export function encodedCommands(fields: readonly unknown[]): readonly unknown[] 
 
 /** Turns a part of a frame into bytes that `RecentBytes` can keep. */
 export type Keep = (part: Uint8Array) => Uint8Array;
-
-export function keptCommands(fields: readonly unknown[], keep: Keep): readonly unknown[] {
-  return encodedCommands(fields).map((slot) => slot instanceof Uint8Array && keep(slot));
-}

@@ -2,9 +2,10 @@
 import { ConfigError } from '../../lib/config.js';
 import type { Rules } from './difference.js';
 import { differenceOf } from './difference.js';
-import { decodeApart, encodeApart, isTrustedCodec } from './isolation.js';
+import { decodeApart, isTrustedCodec } from './isolation.js';
 import { addsMethods, classOf, kindOf } from './plain-command.js';
 import type { Codec } from './values.js';
+import { encodeBriefly } from './values.js';
 
 /**
  * For a command that all nodes decode, the leader too. It may gain fields or a class, and lose
@@ -124,7 +125,7 @@ export function noteNewBatch(batch: unknown, note: NewBatch): void {
  * would get other commands than the leader.
  */
 export function encodeBatch<C>(codec: Codec<C>, batch: C): Uint8Array {
-  const bytes = encodeApart(codec, batch);
+  const bytes = encodeBriefly(codec, batch);
   const note = uncheckedNote(codec, batch);
   if (note === null) return bytes;
   let change: string | null;

@@ -4,8 +4,14 @@
  */
 import { detachTexts } from './detach-texts.js';
 import { heapBytesOf } from './heap-bytes.js';
-import { trusted } from './isolation.js';
-import { DecodeError, maxBigIntBytes, packTemporary, unpack } from './message-pack.js';
+import { encodeApart, trusted } from './isolation.js';
+import {
+  DecodeError,
+  keepTemporary,
+  maxBigIntBytes,
+  packTemporary,
+  unpack,
+} from './message-pack.js';
 import { inThisRealm, isRecord } from './realms.js';
 
 export { DecodeError } from './message-pack.js';
@@ -131,6 +137,12 @@ export function valueCodec<T>(options: ValueCodecOptions = {}): Codec<T> {
 export function encodeForCopy<T>(codec: Codec<T>, value: T): Uint8Array {
   const encode = temporaryEncoders.get((codec as Record<'encode', object>).encode);
   return encode ? encode(value as never) : codec.encode(value);
+}
+
+/** As `encodeApart`, for bytes that are sent or stored soon: short ones share Node's pool. */
+export function encodeBriefly<T>(codec: Codec<T>, value: T): Uint8Array {
+  const encode = temporaryEncoders.get((codec as Record<'encode', object>).encode);
+  return encode ? keepTemporary(encode(value as never)) : encodeApart(codec, value);
 }
 
 /** The options with which `valueCodec` has made this codec. Undefined for any other codec. */

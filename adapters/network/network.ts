@@ -19,8 +19,6 @@ import type { NetworkInput } from '../../lib/input.js';
 import type { Message } from '../../lib/message.js';
 import type { NodeId, Term } from '../../lib/position.js';
 import type { Codec } from '../codec/values.js';
-import { optionsOfValueCodec } from '../codec/values.js';
-import { addFrameLimit } from '../codec/frame-limits.js';
 import { framesOf } from '../codec/messages.js';
 import type { PeerStreams } from './channel/streams.js';
 
@@ -49,15 +47,12 @@ export interface Transport<C, S> {
 export function networkOperator<C, S>(
   options: {
     readonly codec: Codec<Message<C>>;
-    /** The codec of the entries within `codec`. */
-    readonly commands: Codec<C>;
     readonly maxFrameBytes: number;
     readonly onEvent: ((event: NetworkEvent) => void) | undefined;
   },
   open: (report: (event: NetworkEvent) => void) => Transport<C, S>,
 ): OperatorFunction<NetworkAction<C, S>, NetworkInput<C, S>> {
   const { codec, maxFrameBytes, onEvent } = options;
-  const { bytes: maxEntryBytes = Infinity } = optionsOfValueCodec(options.commands) ?? {};
   return (action$) =>
     new Observable((subscriber) => {
       const fail = (error: unknown): void => subscriber.error(error);
@@ -69,7 +64,6 @@ export function networkOperator<C, S>(
         }
       });
       subscriber.add(transport.close);
-      subscriber.add(addFrameLimit(Math.min(maxFrameBytes, maxEntryBytes)));
       const install$ = new Subject<InstallSnapshot<C, S>>();
       const term$ = new Subject<Term>();
       const sent$ = transfers(install$, (install) =>

@@ -4,7 +4,7 @@ import { Observable } from 'rxjs';
 import { turnScheduler } from '../clock/turn-scheduler.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { ConnectionLost } from '../errors.js';
-import { PendingMap } from '../state-machine/pending-map.js';
+import { PendingMap } from '../pending-map.js';
 import type { HistoryCheck } from './followed-history.js';
 import type { Failure, Protocol, Typed } from './protocol.js';
 import {

@@ -58,6 +58,10 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
   private hasHiddenChange = false;
   /** The state has commands that `applied` does not count yet. */
   private isWithinEntry = false;
+  /** The last index of the entries that are being applied. */
+  private lastIndex: LogIndex = 0;
+  /** The state is that of the trial after this index, and must not be shown before it. */
+  private keptUntil: LogIndex = 0;
   /** What waits until `state$` has the entries that are being applied. Null if there are none. */
   private afterEntries: (() => void)[] | null = null;
   private lastSnapshotBytes = 0;
@@ -194,6 +198,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
     statusLink.appliedTerm = 0;
     if (statusLink.store) onStore?.(statusLink.store as ForStateMachine);
     if (statusLink.node) onRecovered?.(statusLink.node);
+    this.requests.maxEntries = statusLink.node?.limits.uncommittedEntries ?? Infinity;
     if (beginTrial) this.requests.beginTrials(statusLink, beginTrial);
     const input = onLink?.(statusLink, () => this.state);
     if (input) this.subscriber?.next(input);
@@ -205,6 +210,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
       () => `entries after ${format(entries.prevPosition)} do not follow ${format(this.applied)}`,
     );
     this.entriesSinceSnapshot += entries.length;
+    this.lastIndex = this.applied.index + entries.length;
     if (this.settings.isHidden?.()) this.shown ??= this.applied;
     this.afterEntries = [];
     this.applyEntries(positionedEntries(entries), false);
@@ -214,7 +220,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
     const { check } = this.settings;
     let changed = hasChanged;
     for (let next = rest.next(); next.done !== true; next = rest.next()) {
-      if (this.settings.isBatchFull?.()) {
+      if (!this.isWithinEntry && this.settings.isBatchFull?.()) {
         this.publish(changed);
         if (this.subscriber === null) return;
         this.afterEntries = [];
@@ -227,6 +233,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
       } else {
         this.skipEntry(position);
       }
+      this.isWithinEntry = position.index < this.keptUntil;
       const verified = check?.isPending === true ? check.verify(position.index) : undefined;
       if (verified !== undefined) {
         return this.whenLoaded(verified, () => {
@@ -261,29 +268,23 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
 
   private applyBatch(batch: Batch, position: LogPosition): void {
     // Unpack first: if that throws after the requests were removed, their promises never settle.
-    const tried = this.requests.proposals.at(position)?.unpacked as
-      MeasuredBatch<Command> | undefined;
+    const kept = this.keptAt(position);
+    const tried = kept?.unpacked as MeasuredBatch<Command> | undefined;
     const measured =
       tried && !this.settings.showsCommands?.() ? tried : this.settings.unpackMeasured?.(batch);
     const commands = measured?.commands ?? [...this.settings.unpack(batch)];
     const proposal = this.requests.proposals.take(position);
-    const {
-      pending,
-      outcomes,
-      unlogged = [],
-      onApplied,
-    } = proposal?.type === 'batch' ? proposal : foreign;
+    const { pending, unlogged = [], onApplied } = proposal?.type === 'batch' ? proposal : foreign;
     let offset = 0;
     try {
       this.isWithinEntry = true;
       for (const command of commands) {
-        this.applyCommand(command, position, offset, pending[offset], outcomes?.[offset]);
+        this.applyCommand(command, position, offset, pending[offset], kept?.outcomes?.[offset]);
         offset += 1;
       }
-      this.isWithinEntry = false;
     } catch (error) {
       const ended = new OutcomeUnknown('the node ended before it applied the command');
-      fail({ type: 'batch', pending: pending.slice(offset), unlogged }, ended);
+      fail([{ type: 'batch', pending: pending.slice(offset), unlogged }], ended);
       throw error;
     }
     onApplied?.();
@@ -297,6 +298,15 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
       this.bytesSinceSnapshot += this.settings.sizeOf(each);
     }
     this.bytesSinceSnapshot += batchBytes;
+  }
+
+  /** The commands of a proposal that is committed only in part run again. */
+  private keptAt(position: LogPosition): BatchProposal<Result> | undefined {
+    const proposal = this.requests.proposals.at(position);
+    const { keptUntil = Infinity } = proposal ?? foreign;
+    if (keptUntil > (this.settings.check?.isPending ? position.index : this.lastIndex)) return;
+    this.keptUntil = keptUntil;
+    return proposal;
   }
 
   private applyCommand(

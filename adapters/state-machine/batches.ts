@@ -4,7 +4,6 @@
  */
 import { positionedEntries } from '../../lib/entries.js';
 import type { Node } from '../../lib/node.js';
-import { lowestFrameLimit } from '../codec/frame-limits.js';
 import {
   copyIfBytes,
   copyToDecode,
@@ -23,7 +22,7 @@ import {
   sameKinds,
 } from '../codec/round-trip.js';
 import type { Codec } from '../codec/values.js';
-import { optionsOfValueCodec, sizeOfValue } from '../codec/values.js';
+import { sizeOfValue } from '../codec/values.js';
 import { errorMessage, NotApplied } from '../errors.js';
 import { asDecoded, copyCommand, copyPacked, maxCommandDepth } from './copy-command.js';
 import type {
@@ -53,15 +52,8 @@ export function withGuardedBatches<State, Command, Result, Batch, Data>(
     isOfRxraft: isTrusted(options.pack) && isTrusted(options.unpack),
     hasTrailer: settings.trailerBytes > 0,
   });
-  const { maxBatchBytes = limits.maxCommandBytes } = options.limits ?? {};
-  const batchRoom = (): number =>
-    Math.min(maxBatchBytes, lowestFrameLimit() / 4, packer.maxBytes / 2);
-  // The load decides how many commands an entry has, and must not decide how long the log gets.
-  const { commands = settings.snapshotEvery.entries } = options.snapshotEvery ?? {};
-  const snapshotEvery = { ...settings.snapshotEvery, commands };
   return {
     ...settings,
-    ...(settings.scheduler === null && { batchRoom, snapshotEvery }),
     sizeOf,
     pack: (commands, arePlain = false) => packer.pack(commands, arePlain),
     unpack,
@@ -94,8 +86,6 @@ class Packer<Command, Batch> {
   /** The codec of the store, unless it is one of rxraft. */
   private stored: Codec<Batch> | undefined;
   private note: NewBatch;
-  /** The lower limit of a message of the core, and of the store's `valueCodec`. */
-  maxBytes = Infinity;
 
   constructor(
     private readonly ownPack: ((commands: readonly Command[]) => Batch) | undefined,
@@ -106,7 +96,6 @@ class Packer<Command, Batch> {
   }
 
   onStore(codec: Codec<Batch> | undefined): void {
-    this.maxBytes = Math.min(this.maxBytes, optionsOfValueCodec(codec)?.bytes ?? Infinity);
     if (codec === undefined || isTrustedCodec(codec)) return;
     this.stored = codec;
     this.note = { unpack: this.unpack, isPlain: !this.ownPack, checkedBy: [codec] };
@@ -116,8 +105,7 @@ class Packer<Command, Batch> {
    * A leader may have stored a batch, and then ended because the network's codec changes it. So
    * tried batches count as new. Older ones must reach other nodes as they always did.
    */
-  onRecovered({ log, compactedIndex, triedAfter, limits }: Node): void {
-    this.maxBytes = Math.min(this.maxBytes, limits.bytesPerMessage);
+  onRecovered({ log, compactedIndex, triedAfter }: Node): void {
     const entries = log.slice(compactedIndex, log.lastPosition.index);
     for (const { position, entry } of positionedEntries(entries)) {
       if (entry.type !== 'command' || position.term <= triedAfter) continue;

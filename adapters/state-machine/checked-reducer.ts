@@ -21,9 +21,23 @@ import type { Verdict } from './pending.js';
 import type { PackedCommands, Tip, Tried } from './trial.js';
 
 interface Outcome<State, Result> {
-  state: State;
+  readonly state: State;
   readonly result: Result;
 }
+
+/** Has the last state of its proposal. Nothing sees the others, and each may be a large copy. */
+class KeptOutcome<State, Result> implements Outcome<State, Result> {
+  constructor(
+    private readonly end: { readonly state: State },
+    readonly result: Result,
+  ) {}
+
+  get state(): State {
+    return this.end.state;
+  }
+}
+
+const noVerdicts: ReadonlyMap<number, never> = new Map<number, never>();
 
 /** A result may be the whole state, so the replay check compares only those with fewer parts. */
 const resultParts = 64;
@@ -111,10 +125,13 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
 
   /** Begins a trial at the applied state. */
   tip(): Tip<Command, Result, Batch> {
-    const tip = { state: this.applied() };
+    let tip = { state: this.applied() };
     return {
-      run: (given, position) => this.try(tip, given, position),
-      onCaughtUp: () => void (tip.state = this.applied()),
+      run: (given, position, isJoined) => {
+        if (!isJoined) tip = { state: tip.state };
+        return this.try(tip, given, position);
+      },
+      onCaughtUp: () => void (tip = { state: this.applied() }),
       readState: () => tip.state,
     };
   }
@@ -128,7 +145,7 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
     const { term, index } = position;
     const before = tip.state;
     const outcomes: Outcome<State, Result>[] = [];
-    const verdicts = new Map<number, Verdict<Result>>();
+    let failures: Map<number, Verdict<Result>> | undefined;
     const reduce = (state: State, command: Command): Outcome<State, Result> =>
       this.reduce(state, command, { term, index, offset: outcomes.length });
     try {
@@ -148,15 +165,14 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
             copy,
           );
           tip.state = freezeState(state, tip.state);
-          outcomes.push({ state: undefined as State, result });
+          outcomes.push(new KeptOutcome(tip, result));
         } catch (cause) {
-          verdicts.set(at, {
+          (failures ??= new Map()).set(at, {
             error: cause instanceof Unrepeatable ? cause : new CommandFailed(cause),
           });
         }
       }
-      // Nothing sees the states within an entry, and each may be a large copy.
-      for (const outcome of outcomes) outcome.state = tip.state;
+      const verdicts = failures ?? noVerdicts;
       if (verdicts.size === 0)
         return { batch, verdicts, outcomes, unpacked: { commands, bytes: unpacked?.bytes } };
       const all = this.settings.unpack(batch);
@@ -179,12 +195,13 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
       }
       return { batch: rest, verdicts, outcomes, onApplied };
     } catch (cause) {
+      tip.state = before;
       const error = new NotApplied(`the commands can't be packed: ${errorMessage(cause)}`, {
         cause,
       });
       return {
         batch: null,
-        verdicts: new Map(given.map((_, at) => [at, verdicts.get(at) ?? { error }])),
+        verdicts: new Map(given.map((_, at) => [at, failures?.get(at) ?? { error }])),
       };
     }
   }

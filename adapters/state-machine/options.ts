@@ -10,8 +10,8 @@ import { isBareState } from './outcome.js';
 import type { Tip } from './trial.js';
 
 /**
- * The position of a command: its log entry, and its offset in the entry, from 0 on, because the
- * commands of a turn share an entry. Positions increase from command to command, by index and then
+ * The position of a command: its log entry, and its offset in the entry, from 0 on, because several
+ * commands may share an entry. Positions increase from command to command, by index and then
  * by offset, so external systems can use them as fencing tokens. In a cluster that `seedStore` has
  * made, `index` is higher than the index in the log.
  */
@@ -175,9 +175,9 @@ export interface StateMachineOptions<
   readonly shrinksState?: (command: Command) => boolean;
   readonly limits?: Partial<StateMachineLimits>;
   /**
-   * Batches the requests of each turn of this scheduler, such as a virtual one in a test. By
-   * default a request is sent at once, and under load those of one turn of the event loop are
-   * batched. In a marble diagram, the default batches nothing.
+   * The commands of each turn of this scheduler share one log entry, and so `at.index`. By default
+   * each command has an entry of its own. It is proposed at once, or under load with the others of
+   * its turn of the event loop. In a marble diagram, the default proposes each one at once.
    */
   readonly scheduler?: SchedulerLike;
 }
@@ -190,10 +190,7 @@ export interface StateMachineOptions<
  */
 export interface SnapshotPolicy {
   readonly entries?: number;
-  /**
-   * Counts single commands: one entry can hold many. Default: `entries` for a `stateMachine`
-   * without a `scheduler`, and else Infinity.
-   */
+  /** Counts single commands: one entry can hold many. Default Infinity. */
   readonly commands?: number;
   /** A quarter of the last snapshot's size is added to this limit. */
   readonly bytes?: number;
@@ -267,8 +264,6 @@ export interface StateMachineSettings<State, Command, Result, Batch, Data> {
   readonly onEnd?: () => void;
   readonly limits: StateMachineLimits;
   readonly scheduler: SchedulerLike | null;
-  /** Further commands join a batch only within these bytes. Asked once for each batch. */
-  readonly batchRoom?: () => number;
   /** Asked before each entry of a list. True: `state$` emits the entries before it first. */
   readonly isBatchFull?: () => boolean;
   /** `initialState` and each loaded state are frozen, and the outcome of each command must be. */

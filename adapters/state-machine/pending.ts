@@ -11,6 +11,7 @@ import type { LogIndex, LogPosition, NodeId, Term } from '../../lib/position.js'
 import type { Receiver } from '../clock/virtual-time.js';
 import type { RequestError } from '../errors.js';
 import type { MeasuredBatch } from './options.js';
+import { PendingMap } from '../pending-map.js';
 import { NotApplied, OutcomeUnknown, Overloaded, refusalError } from '../errors.js';
 
 /** The outcome of a command that the leader's trial has kept out of the log. */
@@ -78,7 +79,9 @@ export interface BatchProposal<Result> {
   /** One for each command of the batch. */
   readonly pending: readonly PendingRequest<Result>[];
   /** They are settled when the entry is applied. */
-  readonly unlogged?: readonly (readonly [PendingRequest<Result>, Verdict<Result>])[];
+  readonly unlogged?: readonly (readonly [PendingRequest<Result>, Verdict<Result>])[] | undefined;
+  /** `outcomes` have the state after this index, so no earlier state may be shown with them. */
+  readonly keptUntil?: LogIndex | undefined;
   /** What the trial has made of each command. The reducer of the settings gets it. */
   readonly outcomes?: readonly unknown[] | undefined;
   /** The commands that the trial has run. The reducer may have changed them. */
@@ -86,7 +89,7 @@ export interface BatchProposal<Result> {
   readonly onApplied?: (() => void) | undefined;
 }
 
-/** A batch of commands, or one configuration or transfer. */
+/** One entry with a batch of commands, or one configuration or transfer. */
 export type Proposal<Result> =
   | BatchProposal<Result>
   | { readonly type: 'config'; readonly pending: readonly PendingRequest<LogPosition>[] }
@@ -99,41 +102,42 @@ interface Accepted<Result> {
 
 export class Proposals<Result> {
   /** Proposals without an answer of the core, by number. */
-  private readonly proposed = new Map<number, Proposal<Result>>();
-  private readonly accepted = new Map<LogIndex, Accepted<Result>>();
+  private readonly proposed = new Map<number, readonly Proposal<Result>[]>();
+  private readonly accepted = new PendingMap<LogIndex, Accepted<Result>>();
   private role: Role = 'follower';
   private currentTerm: Term = 0;
 
-  add(number: number, proposal: Proposal<Result>): void {
-    this.proposed.set(number, proposal);
+  add(number: number, entries: readonly Proposal<Result>[]): void {
+    this.proposed.set(number, entries);
   }
 
   /** Ignores unknown numbers: the core may have other users. */
-  onAccepted(number: number, { term, index }: LogPosition): void {
-    const proposal = this.proposed.get(number);
-    if (proposal === undefined) return;
-    this.proposed.delete(number);
-    const earlier = this.accepted.get(index);
-    if (earlier !== undefined) fail(earlier.proposal, lostLeadership(earlier.term));
-    this.accepted.delete(index);
-    if (this.isOver(term)) fail(proposal, lostLeadership(term));
-    else this.accepted.set(index, { term, proposal });
+  onAccepted(number: number, { term, index: first }: LogPosition): void {
+    this.withdraw(number).forEach((proposal, at) => {
+      const index = first + at;
+      const earlier = this.accepted.get(index);
+      if (earlier !== undefined) {
+        this.accepted.delete(index);
+        fail([earlier.proposal], lostLeadership(earlier.term));
+      }
+      if (this.isOver(term)) fail([proposal], lostLeadership(term));
+      else this.accepted.set(index, { term, proposal });
+    });
   }
 
   onRejected(number: number, reason: Refusal, leaderId: NodeId | null): void {
-    const proposal = this.proposed.get(number);
-    if (proposal === undefined) return;
-    this.proposed.delete(number);
-    fail(proposal, refusalError(reason, leaderId));
+    fail(this.withdraw(number), refusalError(reason, leaderId));
   }
 
-  /** The requests of this proposal go into another one. */
-  withdraw(number: number): void {
+  /** Removes a proposal that the core has not accepted, and leaves its requests pending. */
+  withdraw(number: number): readonly Proposal<Result>[] {
+    const entries = this.proposed.get(number) ?? [];
     this.proposed.delete(number);
+    return entries;
   }
 
   onTransferred(number: number, leaderId: NodeId): void {
-    const proposal = this.proposed.get(number);
+    const proposal = this.proposed.get(number)?.[0];
     if (proposal?.type !== 'transfer') return;
     this.proposed.delete(number);
     for (const request of proposal.pending) request.resolve(leaderId);
@@ -142,10 +146,10 @@ export class Proposals<Result> {
   onRoleChanged({ role, currentTerm }: Extract<StateMachineAction, { type: 'roleChanged' }>): void {
     this.role = role;
     this.currentTerm = currentTerm;
-    for (const [index, { term, proposal }] of this.accepted) {
-      if (!this.isOver(term)) continue;
+    for (const [index, { term, proposal }] of this.accepted.entries()) {
+      if (!this.isOver(term) || this.accepted.get(index)?.proposal !== proposal) continue;
       this.accepted.delete(index);
-      fail(proposal, lostLeadership(term));
+      fail([proposal], lostLeadership(term));
     }
   }
 
@@ -163,27 +167,27 @@ export class Proposals<Result> {
     if (accepted === undefined) return null;
     this.accepted.delete(index);
     if (accepted.term === term) return accepted.proposal;
-    fail(accepted.proposal, new NotApplied(`index ${index} has an entry of term ${term} instead`));
+    fail(
+      [accepted.proposal],
+      new NotApplied(`index ${index} has an entry of term ${term} instead`),
+    );
     return null;
   }
 
   /** A snapshot replaced the entries up to `index`. */
   onRestored(index: LogIndex): void {
-    for (const [each, { proposal }] of this.accepted) {
-      if (each > index) continue;
+    for (const [each, { proposal }] of this.accepted.entries()) {
+      if (each > index || this.accepted.get(each)?.proposal !== proposal) continue;
       this.accepted.delete(each);
-      fail(proposal, new OutcomeUnknown('a snapshot replaced the entry'));
+      fail([proposal], new OutcomeUnknown('a snapshot replaced the entry'));
     }
   }
 
   end(): void {
-    const rest = [...this.proposed].map(([, proposal]) => proposal);
-    for (const [, { proposal }] of this.accepted) rest.push(proposal);
+    const rest = [...this.proposed.values()].flat();
+    for (const [, { proposal }] of this.accepted.takeAll()) rest.push(proposal);
     this.proposed.clear();
-    this.accepted.clear();
-    for (const proposal of rest) {
-      fail(proposal, new OutcomeUnknown('the node stopped before the entry was committed'));
-    }
+    fail(rest, new OutcomeUnknown('the node stopped before the entry was committed'));
   }
 
   /**
@@ -201,10 +205,12 @@ function lostLeadership(term: Term): OutcomeUnknown {
   return new OutcomeUnknown(`the leadership of term ${term} ended before the entry was committed`);
 }
 
-export function fail<Result>(proposal: Proposal<Result>, error: RequestError): void {
-  for (const request of proposal.pending) request.reject(error);
-  if (proposal.type !== 'batch') return;
-  for (const [request, verdict] of proposal.unlogged ?? []) {
-    request.reject(verdict.error?.outcome === 'notApplied' ? verdict.error : error);
+export function fail<Result>(entries: readonly Proposal<Result>[], error: RequestError): void {
+  for (const proposal of entries) {
+    for (const request of proposal.pending) request.reject(error);
+    if (proposal.type !== 'batch') continue;
+    for (const [request, verdict] of proposal.unlogged ?? []) {
+      request.reject(verdict.error?.outcome === 'notApplied' ? verdict.error : error);
+    }
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Gathers the requests of a turn: all commands become one batch, which is one entry of the log, and
- * all reads become one `readRequested`.
+ * Gathers the requests of a turn: all commands become one proposal, and all reads become one
+ * `readRequested`. Each command has its own entry, unless a scheduler or `hold` has gathered them.
  */
 import type { Refusal } from '../../lib/action.js';
 import type { ClusterConfig } from '../../lib/cluster-config.js';
@@ -8,13 +8,12 @@ import type { StateMachineInput } from '../../lib/input.js';
 import type { StatusLink } from '../../lib/node.js';
 import type { LogPosition, NodeId } from '../../lib/position.js';
 import type { Receiver } from '../clock/virtual-time.js';
-import { headerBytes } from '../codec/values.js';
 import { CommandTooLarge, RequestError, NotApplied, refusalError } from '../errors.js';
 import type { PreparedCommand, StateMachineSettings } from './options.js';
 import { byteLength } from './options.js';
 import type { Proposal, PendingRequest } from './pending.js';
 import { AdmissionLimit, fail, Proposals } from './pending.js';
-import type { Tip } from './trial.js';
+import type { NewEntry, Tip } from './trial.js';
 import { Trial } from './trial.js';
 import { Turns } from './turns.js';
 
@@ -29,6 +28,8 @@ export class Requests<State, Command, Result, Batch, Data> {
   /** Null: commands are logged without a trial. */
   trial: Trial<Command, Result, Batch> | null = null;
   readonly turns: Turns;
+  /** The core refuses a proposal with more entries, even if it has no other. */
+  maxEntries = Infinity;
   private readonly admission: AdmissionLimit;
   private send: ((input: StateMachineInput<Batch, Data>) => void) | null = null;
   private stoppedReason = 'the node has not started';
@@ -38,10 +39,10 @@ export class Requests<State, Command, Result, Batch, Data> {
   private commands: Command[] = [];
   private pendingCommands: PendingRequest<Result>[] = [];
   private bytes = 0;
-  private room = Infinity;
   private arePlain = true;
   private pendingReads: PendingRequest<State>[] = [];
   private isHeld = false;
+  private sharesEntry = false;
 
   constructor(
     private readonly settings: StateMachineSettings<State, Command, Result, Batch, Data>,
@@ -58,10 +59,10 @@ export class Requests<State, Command, Result, Batch, Data> {
   beginTrials(link: StatusLink, begin: () => Tip<Command, Result, Batch>): void {
     this.trial = new Trial(link, begin, {
       nextNumber: () => (this.number += 1),
-      send: (number, batch, proposal, trial) =>
+      send: (number, commands, entries, trial) =>
         this.sendProposal(
-          proposal,
-          () => ({ type: 'proposed', proposal: number, commands: [batch], trial }),
+          entries,
+          () => ({ type: 'proposed', proposal: number, commands, trial }),
           number,
         ),
     });
@@ -74,12 +75,11 @@ export class Requests<State, Command, Result, Batch, Data> {
     const { bytes } = prepared;
     const request = this.admission.admit(bytes, receiver);
     if (request === null) return;
-    const { maxBatchBytes, maxBatchCommands } = this.settings.limits;
-    const { length } = this.commands;
-    if (length === 1) this.room = this.settings.batchRoom?.() ?? Infinity;
-    const total = this.bytes + bytes;
-    const isFull = total > maxBatchBytes || total + (length + 1) * headerBytes > this.room;
-    if (isFull || length >= maxBatchCommands) this.propose();
+    const { limits, scheduler } = this.settings;
+    const sharesEntry = scheduler !== null || this.isHeld;
+    const room = Math.min(limits.maxBatchCommands, sharesEntry ? Infinity : this.maxEntries);
+    if (this.bytes + bytes > limits.maxBatchBytes || this.commands.length >= room) this.propose();
+    this.sharesEntry = sharesEntry;
     this.commands.push(prepared.command);
     this.pendingCommands.push(request);
     this.bytes += bytes;
@@ -96,8 +96,9 @@ export class Requests<State, Command, Result, Batch, Data> {
     this.turns.onRequest();
   }
 
-  /** Collects commands until `release`, a full batch, or a change of the role. */
+  /** Collects commands for one entry until `release`, a full batch, or a change of the role. */
   hold(): void {
+    this.turns.sendEarly();
     this.isHeld = true;
   }
 
@@ -126,7 +127,7 @@ export class Requests<State, Command, Result, Batch, Data> {
     if (this.send === null) return receiver.reject(new NotApplied(this.stoppedReason));
     const request = this.admission.admit(0, receiver);
     if (request === null) return;
-    this.sendProposal({ type: 'transfer', pending: [request] }, (proposal) => ({
+    this.sendProposal([{ type: 'transfer', pending: [request] }], (proposal) => ({
       type: 'transferLeadership',
       proposal,
       target,
@@ -165,7 +166,7 @@ export class Requests<State, Command, Result, Batch, Data> {
     if (this.send === null) return receiver.reject(new NotApplied(this.stoppedReason));
     const request = this.admission.admit(0, receiver);
     this.trial?.reset();
-    if (request !== null) this.sendProposal({ type: 'config', pending: [request] }, input);
+    if (request !== null) this.sendProposal([{ type: 'config', pending: [request] }], input);
   }
 
   private flush(): void {
@@ -185,7 +186,8 @@ export class Requests<State, Command, Result, Batch, Data> {
     this.pendingCommands = [];
     this.bytes = 0;
     this.arePlain = true;
-    this.proposeBatch(commands, pendingCommands, arePlain);
+    if (this.sharesEntry) this.proposeBatch(commands, pendingCommands, arePlain);
+    else this.proposeEach(commands, pendingCommands, arePlain);
   }
 
   private prepare(command: Command): PreparedCommand<Command> | RequestError {
@@ -201,6 +203,23 @@ export class Requests<State, Command, Result, Batch, Data> {
     }
   }
 
+  private proposeEach(
+    all: readonly Command[],
+    requests: readonly PendingRequest<Result>[],
+    arePlain: boolean,
+  ): void {
+    const entries: NewEntry<Command, Result, Batch>[] = [];
+    const refused: [PendingRequest<Result>, RequestError][] = [];
+    requests.forEach((request, at) => {
+      const commands = [all[at] as Command];
+      const batch = this.pack(commands, arePlain);
+      if (batch instanceof RequestError) refused.push([request, batch]);
+      else entries.push({ commands, batch, pending: [request] });
+    });
+    if (entries.length > 0) this.proposeEntries(entries);
+    for (const [request, error] of refused) request.reject(error);
+  }
+
   /** If the batch can't be packed, proposes each command alone: only the invalid ones fail. */
   private proposeBatch(
     commands: readonly Command[],
@@ -209,18 +228,20 @@ export class Requests<State, Command, Result, Batch, Data> {
   ): void {
     const batch = this.pack(commands, arePlain);
     if (!(batch instanceof RequestError)) {
-      if (this.trial !== null && this.send !== null)
-        return this.trial.add({ commands, batch, pending });
-      this.sendProposal({ type: 'batch', pending }, (proposal) => ({
-        type: 'proposed',
-        proposal,
-        commands: [batch],
-      }));
+      this.proposeEntries([{ commands, batch, pending }]);
     } else if (pending.length === 1) {
       pending[0]?.reject(batch);
     } else {
       pending.forEach((request, i) => this.proposeBatch(commands.slice(i, i + 1), [request]));
     }
+  }
+
+  private proposeEntries(entries: readonly NewEntry<Command, Result, Batch>[]): void {
+    if (this.trial !== null && this.send !== null) return this.trial.add(entries);
+    this.sendProposal(
+      entries.map(({ pending }) => ({ type: 'batch', pending })),
+      (proposal) => ({ type: 'proposed', proposal, commands: entries.map(({ batch }) => batch) }),
+    );
   }
 
   private pack(commands: readonly Command[], arePlain: boolean): Batch | RequestError {
@@ -242,12 +263,12 @@ export class Requests<State, Command, Result, Batch, Data> {
    * The node can also stop synchronously; then the rest of the turn is rejected.
    */
   private sendProposal(
-    proposal: Proposal<Result>,
+    entries: readonly Proposal<Result>[],
     input: (proposal: number) => StateMachineInput<Batch, Data>,
     number = (this.number += 1),
   ): void {
-    if (this.send === null) return fail(proposal, new NotApplied(this.stoppedReason));
-    this.proposals.add(number, proposal);
+    if (this.send === null) return fail(entries, new NotApplied(this.stoppedReason));
+    this.proposals.add(number, entries);
     this.send(input(number));
   }
 

@@ -25,14 +25,21 @@ export interface PackedCommands<Command, Batch> {
 
 /** The state at the end of the log. */
 export interface Tip<Command, Result, Batch> {
-  /** Runs the commands of an entry, and moves on to the state after them. Must not throw. */
-  run(given: PackedCommands<Command, Batch>, position: LogPosition): Tried<Result, Batch>;
+  /**
+   * Runs the commands of an entry, and moves on to the state after them. Must not throw.
+   * `isJoined`: the entry before it is of the same proposal, whose outcomes need only its last state.
+   */
+  run(
+    given: PackedCommands<Command, Batch>,
+    position: LogPosition,
+    isJoined: boolean,
+  ): Tried<Result, Batch>;
   /** All its commands are applied. It takes the applied state, so that memory holds only one. */
   onCaughtUp(): void;
   /** The state itself, so that its size can be measured. */
   readState?(): unknown;
-  /** Asked right before each `run`. After false, the commands wait for the next `resume`. */
-  isReady?(commands: readonly Command[]): boolean;
+  /** Asked right before each proposal. After false, the commands wait for the next `resume`. */
+  isReady?(entries: readonly PackedCommands<Command, Batch>[]): boolean;
 }
 
 export interface Tried<Result, Batch> extends Pick<
@@ -45,25 +52,33 @@ export interface Tried<Result, Batch> extends Pick<
   readonly verdicts: ReadonlyMap<number, Verdict<Result>>;
 }
 
-interface Item<Command, Result, Batch> extends PackedCommands<Command, Batch> {
+export interface NewEntry<Command, Result, Batch> extends PackedCommands<Command, Batch> {
   readonly pending: readonly PendingRequest<Result>[];
 }
 
-/** Each outcome may keep a copy of the state. The commands of further entries run again. */
-const maxKeptEntries = 64;
+/** Those of one proposal. */
+type Entries<Command, Result, Batch> = readonly NewEntry<Command, Result, Batch>[];
+
+/** The outcomes of each may keep a copy of the state. The commands of further ones run again. */
+const maxKeptProposals = 64;
 
 export interface Proposer<Result, Batch> {
   nextNumber(): number;
-  send(number: number, batch: Batch, proposal: BatchProposal<Result>, trial: TrialPlace): void;
+  send(
+    number: number,
+    batches: readonly Batch[],
+    entries: readonly BatchProposal<Result>[],
+    trial: TrialPlace,
+  ): void;
 }
 
 export class Trial<Command, Result, Batch> {
   private end: (TrialPlace & { readonly tip: Tip<Command, Result, Batch> }) | null = null;
-  private queue: Item<Command, Result, Batch>[] = [];
+  private queue: Entries<Command, Result, Batch>[] = [];
   private next = 0;
   /** The proposals that the core has yet to answer, and those that must be tried again. */
-  private readonly sent = new Map<number, Item<Command, Result, Batch>>();
-  private readonly refused: Item<Command, Result, Batch>[] = [];
+  private readonly sent = new Map<number, Entries<Command, Result, Batch>>();
+  private readonly refused: Entries<Command, Result, Batch>[] = [];
   private readonly kept: LogIndex[] = [];
   private appliedIndex: LogIndex = 0;
   /** False while the state machine is within an entry, loads a snapshot, or checks its replay. */
@@ -82,8 +97,8 @@ export class Trial<Command, Result, Batch> {
     return this.end?.tip;
   }
 
-  add(item: Item<Command, Result, Batch>): void {
-    this.queue.push(item);
+  add(entries: Entries<Command, Result, Batch>): void {
+    this.queue.push(entries);
     this.resume();
   }
 
@@ -102,11 +117,11 @@ export class Trial<Command, Result, Batch> {
 
   /** Returns true if the proposal will be tried again, so that its requests must stay pending. */
   onAnswer(number: number, refusal?: Refusal): boolean {
-    const item = this.sent.get(number);
-    if (item === undefined) return false;
+    const entries = this.sent.get(number);
+    if (entries === undefined) return false;
     this.sent.delete(number);
     if (refusal !== undefined) this.reset();
-    if (refusal === 'logChanged') this.refused.push(item);
+    if (refusal === 'logChanged') this.refused.push(entries);
     return refusal === 'logChanged';
   }
 
@@ -118,10 +133,10 @@ export class Trial<Command, Result, Batch> {
 
   /** Rejects the commands that the core has not got. */
   stop(error: RequestError): void {
-    const items = [...this.refused.splice(0), ...this.queue.splice(0).slice(this.next)];
+    const rest = [...this.refused.splice(0), ...this.queue.splice(0).slice(this.next)].flat();
     this.next = 0;
     this.reset();
-    for (const { pending } of items) for (const request of pending) request.reject(error);
+    for (const { pending } of rest) for (const request of pending) request.reject(error);
   }
 
   /** Sends what can be sent. The core may answer, and a caller dispatch again, within this loop. */
@@ -142,18 +157,16 @@ export class Trial<Command, Result, Batch> {
       this.queue = [...this.refused.splice(0), ...this.queue.slice(this.next)];
       this.next = 0;
     }
-    const item = this.queue[this.next];
-    if (item === undefined || node === null) return false;
+    const entries = this.queue[this.next];
+    if (entries === undefined || node === null) return false;
     if (this.end?.position.term !== node.currentTerm || node.role !== 'leader') this.reset();
     if (node.role === 'leader') this.end ??= this.restart(node);
     if (node.role === 'leader' && this.end === null) return false;
-    if (this.end?.tip.isReady?.(item.commands) === false) return false;
+    if (this.end?.tip.isReady?.(entries) === false) return false;
     Reflect.deleteProperty(this.queue, this.next++);
     if (this.next === this.queue.length) this.queue.length = this.next = 0;
-    // The core gives the refusal of a node that does not lead.
-    if (this.end === null)
-      this.send(item, item.batch, { pending: item.pending }, { position: origin });
-    else this.propose(item, this.end);
+    if (this.end === null) this.sendUntried(entries);
+    else this.propose(entries, this.end);
     return true;
   }
 
@@ -167,46 +180,87 @@ export class Trial<Command, Result, Batch> {
     return { tip: this.begin(), position: { term, index: index + 1 } };
   }
 
-  private propose(item: Item<Command, Result, Batch>, end: NonNullable<typeof this.end>): void {
+  private propose(
+    entries: Entries<Command, Result, Batch>,
+    end: NonNullable<typeof this.end>,
+  ): void {
     const { tip, position, follows } = end;
-    const tried = whileCounting(() => tip.run(item, position));
-    const { batch, verdicts, outcomes, unpacked, onApplied } = tried;
-    if (batch === null) {
-      this.reset();
-      // No entry will carry the verdicts, so they must not depend on one that may be lost.
-      if (follows !== undefined) return void this.refused.push(item);
-      return item.pending.forEach((request, at) =>
-        request.settle(verdicts.get(at) as Verdict<Result>),
-      );
-    }
-    let { pending } = item;
-    // A command that `pack` has added has no request.
-    const unlogged = [...verdicts].flatMap(([at, verdict]) => {
-      const request = item.pending[at];
-      return request === undefined ? [] : [[request, verdict] as const];
+    const { term } = position;
+    const all: Tried<Result, Batch>[] = [];
+    const stop = whileCounting(() => {
+      for (const entry of entries) {
+        const tried = tip.run(entry, { term, index: position.index + all.length }, all.length > 0);
+        if (tried.batch === null) return tried;
+        all.push(tried);
+      }
+      return null;
     });
-    if (verdicts.size > 0) pending = pending.filter((_, at) => !verdicts.has(at));
-    const isKept = this.kept.length < maxKeptEntries && this.kept.push(position.index) > 0;
-    const proposal = { pending, unlogged, onApplied, ...(isKept && { outcomes, unpacked }) };
+    if (stop !== null) this.onUnloggable(entries, all.length, stop, follows);
+    if (all.length === 0) return;
+    const last = position.index + all.length - 1;
+    const isKept = this.kept.length < maxKeptProposals && this.kept.push(last) > 0;
+    const logged = entries.slice(0, all.length);
+    const proposals = logged.map((entry, at) =>
+      proposalOf(entry, all[at] as Tried<Result, Batch>, isKept ? last : undefined),
+    );
     const number = this.proposer.nextNumber();
-    this.end = { tip, position: { ...position, index: position.index + 1 }, follows: number };
-    this.send(
-      item,
-      batch,
-      proposal,
-      follows === undefined ? { position } : { position, follows },
+    if (stop === null) this.end = { tip, position: { term, index: last + 1 }, follows: number };
+    this.sent.set(number, logged);
+    const place = follows === undefined ? { position } : { position, follows };
+    this.proposer.send(
       number,
+      all.map(({ batch }) => batch as Batch),
+      proposals,
+      place,
     );
   }
 
-  private send(
-    item: Item<Command, Result, Batch>,
-    batch: Batch,
-    proposal: Omit<BatchProposal<Result>, 'type'>,
-    place: TrialPlace,
-    number = this.proposer.nextNumber(),
+  /** No entry will carry the verdicts, so they must not depend on one that may be lost. */
+  private onUnloggable(
+    entries: Entries<Command, Result, Batch>,
+    offset: number,
+    { verdicts }: Tried<Result, Batch>,
+    follows: number | undefined,
   ): void {
-    this.sent.set(number, item);
-    this.proposer.send(number, batch, { type: 'batch', ...proposal }, place);
+    this.reset();
+    if (entries.length > 1 || follows !== undefined) {
+      this.queue.splice(this.next, 0, ...entries.slice(offset).map((entry) => [entry]));
+    } else {
+      entries[0]?.pending.forEach((request, at) =>
+        request.settle(verdicts.get(at) as Verdict<Result>),
+      );
+    }
   }
+
+  /** The core gives the refusal of a node that does not lead. */
+  private sendUntried(entries: Entries<Command, Result, Batch>): void {
+    const number = this.proposer.nextNumber();
+    this.sent.set(number, entries);
+    this.proposer.send(
+      number,
+      entries.map(({ batch }) => batch),
+      entries.map(({ pending }) => ({ type: 'batch', pending })),
+      { position: origin },
+    );
+  }
+}
+
+function proposalOf<Result>(
+  entry: NewEntry<unknown, Result, unknown>,
+  { verdicts, outcomes, unpacked, onApplied }: Tried<Result, unknown>,
+  keptUntil: LogIndex | undefined,
+): BatchProposal<Result> {
+  let { pending } = entry;
+  let unlogged: BatchProposal<Result>['unlogged'];
+  if (verdicts.size > 0) {
+    // A command that `pack` has added has no request.
+    unlogged = [...verdicts].flatMap(([at, verdict]) => {
+      const request = entry.pending[at];
+      return request === undefined ? [] : [[request, verdict] as const];
+    });
+    pending = pending.filter((_, at) => !verdicts.has(at));
+  }
+  return keptUntil === undefined
+    ? { type: 'batch', pending, unlogged, onApplied }
+    : { type: 'batch', pending, unlogged, onApplied, keptUntil, outcomes, unpacked };
 }

@@ -11,7 +11,7 @@ const maxSingleRequests = 16;
  * once, and only under load do those of a turn of the event loop go together:
  *
  *     dispatch     a---b-(cd)-(efg)----h---i
- *     proposed     a---b-(cd)--E--------h--i      E: one entry with e, f and g
+ *     proposed     a---b-(cd)--E--------h--i      E: one proposal with e, f and g
  *
  * A marble diagram has no such turns, so there each request goes at once.
  */

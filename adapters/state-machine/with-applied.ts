@@ -26,6 +26,7 @@ export function observedMachineOf<State, Command, Result, Batch, Data>(
     if (events.beforeCommand(at)) events.add({ at, command, error });
   });
   let appliedState = (): State => settings.initialState;
+  let unpublished = 0;
   let currentTerm = (): Term => 0;
   const trial = (): Trial<Command, Result, Batch> | null =>
     (machine.requests as Requests<State, Command, Result, Batch, Data>).trial;
@@ -37,7 +38,7 @@ export function observedMachineOf<State, Command, Result, Batch, Data>(
   const machine = stateMachineOf<State, Command, Result, Batch, Data>({
     ...settings,
     reducer: (state, command, at, kept) => {
-      guard.onCommand(command, at.offset);
+      guard.onCommand(command, unpublished++);
       if (!events.beforeCommand(at)) return checked.apply(state, command, at, kept);
       // The reducer may keep its command in the state, and change it with a later one.
       const reported = settings.copy ? settings.copy(command) : command;
@@ -73,7 +74,10 @@ export function observedMachineOf<State, Command, Result, Batch, Data>(
     },
   });
   machine.appliedIndex$.subscribe({
-    next: () => events.flush(),
+    next: () => {
+      unpublished = 0;
+      events.flush();
+    },
     complete: () => events.end((subscriber) => subscriber.complete()),
   });
   // A spread would read `state` once, instead of copying its getter.

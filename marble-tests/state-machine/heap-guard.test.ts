@@ -24,8 +24,8 @@ it.each([
     run: ({ batch }) => ({ batch, verdicts: new Map() }),
     onCaughtUp: () => undefined,
   });
-  expect(tip.isReady?.([1])).toBe(false);
+  expect(tip.isReady?.([{ commands: [1], batch: [1] }])).toBe(false);
   vi.advanceTimersByTime(30_000);
   term = laterTerm;
-  expect(tip.isReady?.([1])).toBe(isReady);
+  expect(tip.isReady?.([{ commands: [1], batch: [1] }])).toBe(isReady);
 });

@@ -328,7 +328,6 @@ describe('the requests of a turn', () => {
 
   it('a command that is accepted without pack can be stored in the state (H12)', () => {
     const list = stateMachine({
-      limits: { maxBatchCommands: 1 },
       reducer: (state: readonly unknown[], each: unknown) => ({
         state: [...state, each],
         result: 1,
@@ -421,8 +420,12 @@ describe('the end of a proposal', () => {
     await new Promise((resolve) => setImmediate(resolve));
     const proposed = inputs.flatMap((each) => (each.type === 'proposed' ? [each] : []));
     expect(proposed.flatMap(({ commands }) => commands.flat())).toHaveLength(64);
-    proposed.forEach(({ proposal }, each) => say(accepted(proposal, at(2 + each, 1))));
-    const entries = proposed.map(({ commands }) => entry(...(commands[0] as List)));
+    let index = 2;
+    for (const { proposal, commands } of proposed) {
+      say(accepted(proposal, at(index, 1)));
+      index += commands.length;
+    }
+    const entries = proposed.flatMap(({ commands }) => commands.map((each) => entry(...each)));
     say(apply(at(1, 1), ...entries));
     expect(await Promise.all(ends)).toEqual(Array.from({ length: 64 }, (_, each) => each + 1));
     expect(list.state).toHaveLength(64);

@@ -18,7 +18,7 @@ export function networkOnChannels<C, S>(
   const { commands, maxFrameBytes } = settings;
   const codec = withoutClusterId(messageCodec(commands));
   const streams = new ChannelStreams();
-  const network = networkOperator<C, S>({ codec, commands, maxFrameBytes, onEvent }, (report) => {
+  const network = networkOperator<C, S>({ codec, maxFrameBytes, onEvent }, (report) => {
     const sender = new PacedSender(settings, report, codec);
     const twins = new TwinCheck(sender, settings);
     const detach = streams.attach(sender);

@@ -97,7 +97,7 @@ function networkOnSockets<C, S>(
   const codec = withoutClusterId(socketCodec(commands));
   // The connection and the handshake each have this limit.
   const streams = new SocketStreams(2 * defaulted.handshakeTimeoutMs);
-  const network = networkOperator<C, S>({ codec, commands, maxFrameBytes, onEvent }, (report) => {
+  const network = networkOperator<C, S>({ codec, maxFrameBytes, onEvent }, (report) => {
     const end$ = new Subject<never>();
     const end = (): void => end$.error(runsTwice(defaulted.id));
     const run = defaulted.lineage ? null : { describe: startRun(defaulted.scheduler), end };

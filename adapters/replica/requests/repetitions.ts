@@ -8,7 +8,7 @@
  */
 import type { Receiver } from '../../clock/virtual-time.js';
 import { CommandFailed, OutcomeUnknown, Overloaded } from '../../errors.js';
-import { PendingMap } from '../../state-machine/pending-map.js';
+import { PendingMap } from '../../pending-map.js';
 import type { OwnView } from '../duties/own-view.js';
 import type { Service } from '../machine.js';
 import { evictedBytes } from '../state/evicted-ids.js';

@@ -32,6 +32,7 @@ export class ReplicaTip<Batch> implements Tip<LogItem, Bytes, Batch | Bytes> {
   run(
     { commands: items, batch }: PackedCommands<LogItem, Batch | Bytes>,
     { term, index }: LogPosition,
+    isJoined = false,
   ): Tried<Bytes, Batch | Bytes> {
     const { state, machine } = this;
     const logged: LogItem[] = [];
@@ -54,8 +55,8 @@ export class ReplicaTip<Batch> implements Tip<LogItem, Bytes, Batch | Bytes> {
       if (isCommand) commands += 1;
       logged.push(item);
     }
-    // A check or a new version needs the state within the entry.
-    const outcomes = machine.takeOutcomes(commands === logged.length);
+    // A check or a new version needs the state within the entry. A proposal keeps only one state.
+    const outcomes = machine.takeOutcomes(commands === logged.length && !isJoined);
     if (commands === 0 && verdicts.size === 0) return { batch, verdicts };
     // Until a command has had an effect, a new cluster may still change its initial state.
     const mark = { failed, digest: state.hasData ? digest : null };

@@ -1,11 +1,11 @@
 /**
  * Keeps the state of a bare `stateMachine` within the budget that it shares with the other states
- * of its process. The leader checks it once for each batch, before the trial. While the state may
- * be full, batches wait for its measurement, so that a state that fits refuses nothing.
+ * of its process. The leader checks it once for each proposal, before the trial. While the state
+ * may be full, commands wait for its measurement, so that a state that fits refuses nothing.
  */
 import type { SchedulerLike } from 'rxjs';
 import { Subscription } from 'rxjs';
-import type { LogPosition, Term } from '../../../lib/position.js';
+import type { Term } from '../../../lib/position.js';
 import { currentScheduler, isInDiagram } from '../../clock/turn-scheduler.js';
 import type { RequestError } from '../../errors.js';
 import type { StateMachineSettings } from '../options.js';
@@ -69,7 +69,7 @@ export class HeapGuard<Command, Result, Batch> {
     this.heap = null;
   }
 
-  /** Reports an applied command, with its offset in its entry. */
+  /** Reports an applied command, and how many of those that are applied with it came before it. */
   onCommand(command: Command, offset: number): void {
     if (offset % commandsPerSample !== 0) return;
     this.heap?.onCommand(command, offset === 0 ? 1 : commandsPerSample);
@@ -79,11 +79,11 @@ export class HeapGuard<Command, Result, Batch> {
   around(tip: Tip<Command, Result, Batch>): Tip<Command, Result, Batch> {
     return {
       ...tip,
-      isReady: (commands) => this.isReady(commands),
-      run: (given, position) =>
+      isReady: (entries) => this.isReady(entries),
+      run: (given, position, isJoined) =>
         this.refusal === null
-          ? tip.run(given, position)
-          : this.runShrinking(tip, given, position, this.refusal),
+          ? tip.run(given, position, isJoined)
+          : this.runShrinking(given, this.refusal, (rest) => tip.run(rest, position, isJoined)),
     };
   }
 
@@ -91,7 +91,7 @@ export class HeapGuard<Command, Result, Batch> {
     console.warn(`rxraft: ${text}`);
   }
 
-  private isReady(commands: readonly Command[]): boolean {
+  private isReady(entries: readonly PackedCommands<Command, Batch>[]): boolean {
     const { heap, scheduler } = this;
     this.refusal = null;
     if (heap === null) return true;
@@ -100,7 +100,8 @@ export class HeapGuard<Command, Result, Batch> {
     const isCertain = isFree || (!fits(budget) && heap.isMeasured);
     const term = this.machine.term();
     if (isCertain || this.wait?.term !== term) this.wait = null;
-    if (isFree || commands.every((command) => this.shrinks(command))) return true;
+    const shrinks = (command: Command): boolean => this.shrinks(command);
+    if (isFree || entries.every(({ commands }) => commands.every(shrinks))) return true;
     if (!isCertain) this.wait ??= { since: scheduler.now(), term };
     if (this.wait !== null && scheduler.now() < this.wait.since + waitMs.longest) {
       this.timer.unsubscribe();
@@ -117,17 +118,16 @@ export class HeapGuard<Command, Result, Batch> {
   }
 
   private runShrinking(
-    tip: Tip<Command, Result, Batch>,
     given: PackedCommands<Command, Batch>,
-    position: LogPosition,
     error: RequestError,
+    run: (rest: PackedCommands<Command, Batch>) => Tried<Result, Batch>,
   ): Tried<Result, Batch> {
     const verdicts = new Map<number, Verdict<Result>>(
       given.commands.map((_, at) => [at, { error }]),
     );
     const shrinking = this.shrinkingOf(given);
     if (shrinking === null) return { batch: null, verdicts };
-    const tried = tip.run(shrinking, position);
+    const tried = run(shrinking);
     for (const [each, at] of shrinking.offsets.entries()) {
       const verdict = tried.verdicts.get(each);
       if (verdict === undefined) verdicts.delete(at);

@@ -9,6 +9,7 @@ import { recentBytes } from '../../codec/recent-bytes.js';
 import { encodeBatch } from '../../codec/round-trip.js';
 import type { Codec } from '../../codec/values.js';
 import { byteCodec } from '../../codec/values.js';
+import { PendingMap } from '../../pending-map.js';
 import { hasParts, partsOf } from './command-parts.js';
 
 /** The store never takes the entries of a repeated message. Beyond this size, all are dropped. */
@@ -28,26 +29,31 @@ export function keepCommands<C>(codec: Codec<C>): KeptCommands<C> {
 interface Kept {
   readonly parts: readonly unknown[];
   readonly bytes: Uint8Array;
+  /** The commands of a message share its memory, so all count until the last one is taken. */
+  readonly message: { holders: number; size: number };
 }
 
 export class KeptCommands<C> implements RecentBytes {
-  private readonly all = new Map<unknown, Kept>();
+  private readonly all = new PendingMap<unknown, Kept>();
   private size = 0;
 
   constructor(private readonly codec: Codec<C>) {}
 
   add({ commands, prevPosition }: LogEntries, copies: readonly unknown[]): void {
     if (this.size > maxBytes) this.clear();
+    const message = { holders: 1, size: 0 };
     commands?.forEach((command, at) => {
       const bytes = copies[at];
       if (!(bytes instanceof Uint8Array)) return;
       const key = keyOf(command, prevPosition.index + at);
       this.remove(key);
       const parts = partsOf(command, maxPartsPerByte * bytes.length);
+      message.size += 256 + 8 * (parts?.length ?? 0) + bytes.length;
       if (parts === null) return;
-      this.all.set(key, { parts, bytes });
-      this.size += sizeOf({ parts, bytes });
+      this.all.set(key, { parts, bytes, message });
+      message.holders += 1;
     });
+    if (--message.holders > 0) this.size += message.size;
   }
 
   /** The bytes of `commands[at]`. Throws what the codec throws. */
@@ -59,14 +65,15 @@ export class KeptCommands<C> implements RecentBytes {
   }
 
   clear(): void {
-    this.all.clear();
+    this.all.takeAll();
     this.size = 0;
   }
 
   private remove(key: unknown): Kept | undefined {
     const kept = this.all.get(key);
+    if (kept === undefined) return undefined;
     this.all.delete(key);
-    if (kept) this.size -= sizeOf(kept);
+    if (--kept.message.holders === 0) this.size -= kept.message.size;
     return kept;
   }
 }
@@ -74,8 +81,4 @@ export class KeptCommands<C> implements RecentBytes {
 /** Several nodes of a process can have the same index, and several entries the same text. */
 function keyOf(command: unknown, index: LogIndex): unknown {
   return Object(command) === command ? command : index;
-}
-
-function sizeOf({ parts, bytes }: Kept): number {
-  return 256 + 8 * parts.length + bytes.length;
 }

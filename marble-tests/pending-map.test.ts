@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { PendingMap } from '../../adapters/state-machine/pending-map.js';
+import { PendingMap } from '../adapters/pending-map.js';
 
 it.each([0, 1, 20])('keeps %i waiting entries in order while it is renewed', (waiting) => {
   const [map, model] = [new PendingMap<number, string>(), new Map<number, string>()];

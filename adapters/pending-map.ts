@@ -30,9 +30,13 @@ export class PendingMap<Key, Value> {
     this.removals = 0;
   }
 
+  entries(): [Key, Value][] {
+    return [...this.map];
+  }
+
   /** Removes all entries, and returns them. */
   takeAll(): [Key, Value][] {
-    const all = [...this.map];
+    const all = this.entries();
     this.map = new Map();
     return all;
   }
