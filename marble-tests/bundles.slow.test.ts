@@ -99,6 +99,7 @@ describe('a page with a room', () => {
   });
 
   it.each([
+    'codec/own-codec',
     'network/channel/large-snapshots',
     'reducer/state/first-snapshot',
     'replica/duties/address-book',

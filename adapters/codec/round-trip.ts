@@ -79,6 +79,8 @@ export interface NewBatch {
   readonly isPlain: boolean;
   /** The codecs that are known to give it back. */
   readonly checkedBy: readonly object[];
+  /** `requireSameBatch`. Only the bundle of a `stateMachine` needs it. */
+  readonly verify: typeof requireSameBatch;
 }
 
 /** As a base class, it lets the subclass add its private fields to an existing object. */
@@ -127,7 +129,17 @@ export function noteNewBatch(batch: unknown, note: NewBatch): void {
 export function encodeBatch<C>(codec: Codec<C>, batch: C): Uint8Array {
   const bytes = encodeBriefly(codec, batch);
   const note = uncheckedNote(codec, batch);
-  if (note === null) return bytes;
+  note?.verify(codec, batch, bytes, note);
+  return bytes;
+}
+
+/** Throws the ConfigError of `encodeBatch`. */
+export function requireSameBatch<C>(
+  codec: Codec<C>,
+  batch: C,
+  bytes: Uint8Array,
+  note: NewBatch,
+): void {
   let change: string | null;
   try {
     change = changeOfBatch(batch, decodeApart(codec, bytes), note.unpack as Unpack<C>);
@@ -141,7 +153,6 @@ export function encodeBatch<C>(codec: Codec<C>, batch: C): Uint8Array {
     throw new ConfigError('commands', text);
   }
   noteNewBatch(batch, { ...note, checkedBy: [...note.checkedBy, codec] });
-  return bytes;
 }
 
 /** Null: the batch needs no check with this codec, so any encoder will do. */

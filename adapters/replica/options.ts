@@ -8,6 +8,7 @@ import type { ElectionTimeout } from '../clock/clock.js';
 import type { SnapshotStore } from '../codec/snapshot-store.js';
 import type { Connection } from '../rpc/connection.js';
 import type { Failure } from '../rpc/protocol.js';
+import type { Measure } from './requests/local-request.js';
 import type { SnapshotPolicy, StateMachineLimits } from '../state-machine/options.js';
 import type { CommandReader, Store } from '../storage/store.js';
 import type { Duty } from './duties/duty.js';
@@ -178,6 +179,6 @@ export interface NodeOptions {
   readonly priority?: Priority | undefined;
   readonly archiver?: LogArchiver | undefined;
   readonly steering?: Steering | undefined;
-  /** Observes local requests. The returned function gets the answer. */
-  readonly onRequest?: (request: NodeRequest) => (answer: NodeAnswer | Failure) => void;
+  /** Observes `count` local requests like this one, by default one. */
+  readonly onRequest?: (request: NodeRequest, count?: number) => Measure;
 }

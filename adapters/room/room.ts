@@ -6,7 +6,7 @@ import { defaultScheduler, isInDiagram } from '../clock/turn-scheduler.js';
 import { byteCodec } from '../codec/values.js';
 import { maxNameLength } from '../network/network.js';
 import type { Returning } from '../state-machine/options.js';
-import { indexedDbStore } from '../storage/indexed-db-store.js';
+import { openIndexedDb } from '../storage/indexed-db.js';
 import { StoreError } from '../storage/store.js';
 import { encodeAbout } from './about.js';
 import { roomOn } from './handle.js';
@@ -109,7 +109,7 @@ function openStore(options: StoreOptions): RoomStore | Promise<RoomStore> {
   if (given !== undefined) return given;
   if (typeof indexedDB === 'undefined') refuse('there is no IndexedDB here');
   const codecs = { commands: byteCodec, snapshots: byteCodec };
-  const opening = indexedDbStore({ ...codecs, database, cluster: name, node: 'member' });
+  const opening = openIndexedDb(() => ({ ...codecs, database, cluster: name, node: 'member' }));
   return opening.catch((cause: unknown) => {
     if (!(cause instanceof StoreError) || cause.reason !== 'locked') throw cause;
     const text =

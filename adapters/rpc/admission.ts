@@ -44,10 +44,10 @@ export class Admission {
     );
   }
 
-  /** Counts a request until `release`, and returns null. At a limit, returns its description. */
-  take(client: string, bytes: number): string | null {
+  /** Counts requests until `release`, and returns null. At a limit, returns its description. */
+  take(client: string, bytes: number, count = 1): string | null {
     const refusal =
-      refusalOf(this.requests, this.limits.maxPending, client, 1, 'pending requests') ??
+      refusalOf(this.requests, this.limits.maxPending, client, count, 'pending requests') ??
       refusalOf(
         this.bytes,
         this.limits.maxPendingBytes,
@@ -56,7 +56,7 @@ export class Admission {
         'bytes of pending requests',
       );
     if (refusal !== null) return refusal;
-    this.requests.add(client, 1);
+    this.requests.add(client, count);
     this.bytes.add(client, bytes);
     return null;
   }
@@ -68,8 +68,8 @@ export class Admission {
     );
   }
 
-  release(client: string, bytes: number): void {
-    this.requests.add(client, -1);
+  release(client: string, bytes: number, count = 1): void {
+    this.requests.add(client, -count);
     this.bytes.add(client, -bytes);
   }
 }

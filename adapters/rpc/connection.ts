@@ -6,6 +6,7 @@ import type { Observable, SchedulerLike } from 'rxjs';
 import { Subscription, timer } from 'rxjs';
 import { ticks } from '../clock/ticks.js';
 import { currentScheduler } from '../clock/turn-scheduler.js';
+import type { Receiver } from '../clock/virtual-time.js';
 import { DecodeError } from '../codec/values.js';
 import { errorMessage, ConnectionLost } from '../errors.js';
 import type { HistoryCheck } from './followed-history.js';
@@ -123,6 +124,8 @@ export interface Connection<Request, Answer extends Typed> {
    * `wasSent` false. `who`: the client for which this node forwards the request.
    */
   ask(request: Request, who?: Identity): Promise<Answer | Failure>;
+  /** @internal `ask` without a promise. */
+  send?(request: Request, receiver: Receiver<Answer | Failure>, who?: Identity): void;
   /**
    * All answers to a request that has many. Errors with ConnectionLost. The node keeps sending
    * answers after an unsubscribe, until the connection is closed.
@@ -194,9 +197,13 @@ export class SocketConnection<Request, Answer extends Typed> {
   }
 
   ask(request: Request, who?: Identity): Promise<Answer | Failure> {
+    return new Promise((resolve, reject) => this.send(request, { resolve, reject }, who));
+  }
+
+  send(request: Request, receiver: Receiver<Answer | Failure>, who?: Identity): void {
     const { overload } = this;
-    if (overload !== null) return Promise.resolve(overload);
-    return this.requests.ask(request, who && encodeIdentity(who));
+    if (overload !== null) receiver.resolve(overload);
+    else this.requests.send(request, receiver, who && encodeIdentity(who));
   }
 
   answers(request: Request): Observable<Answer | Failure> {

@@ -21,7 +21,6 @@ import {
 import type { NodeId } from '../../lib/position.js';
 import { currentScheduler } from '../clock/turn-scheduler.js';
 import type { Receiver } from '../clock/virtual-time.js';
-import { isPlainPromise } from '../clock/virtual-time.js';
 import { isPromise } from '../codec/realms.js';
 import {
   CommandFailed,
@@ -114,6 +113,36 @@ class WaitingRequest<Request, Answer extends Typed> implements Receiver<Answer> 
   }
 }
 
+/** One attempt on the connection to a leader. */
+class Forwarded<Request, Answer extends Typed> implements Receiver<Answer | Failure> {
+  constructor(
+    private readonly leader: NodeId,
+    private readonly waiting: WaitingRequest<Request, Answer>,
+  ) {}
+
+  sendOn(connection: Connection<Request, Answer>): void {
+    const { request, who } = this.waiting;
+    try {
+      if (connection.send) return connection.send(request, this, who);
+      from(connection.ask(request, who)).subscribe({
+        next: (answer) => this.resolve(answer),
+        error: (error: unknown) => this.reject(error),
+      });
+    } catch (error) {
+      this.reject(error);
+    }
+  }
+
+  resolve(answer: Answer | Failure): void {
+    this.waiting.resolve(answer);
+  }
+
+  reject(error: unknown): void {
+    const text = `lost the connection to the leader ${this.leader}: ${errorMessage(error)}`;
+    this.resolve(lostOutcome(error, text));
+  }
+}
+
 export function forwarding<Request, Answer extends Typed>(
   options: ForwardingOptions<Request, Answer>,
 ): Forwarding<Request, Answer> {
@@ -202,23 +231,10 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
   }
 
   private forward(leader: NodeId, waiting: WaitingRequest<Request, Answer>): void {
-    const onLost = (error: unknown): void => {
-      const text = `lost the connection to the leader ${leader}: ${errorMessage(error)}`;
-      waiting.resolve(lostOutcome(error, text));
-    };
-    const ask = (connection: Connection<Request, Answer>): void => {
-      try {
-        const answer = connection.ask(waiting.request, waiting.who);
-        const next = (given: Answer | Failure): void => waiting.resolve(given);
-        // `then` would not run in a marble diagram: see `promiseOf`.
-        if (isPlainPromise(answer)) answer.then(next, onLost);
-        else from(answer).subscribe({ next, error: onLost });
-      } catch (error) {
-        onLost(error);
-      }
-    };
     const open = this.current?.leaderId === leader ? this.current.open : null;
-    if (open?.isOpen === true) return ask(open);
+    if (open?.isOpen === true) return new Forwarded(leader, waiting).sendOn(open);
+    const ask = (connection: Connection<Request, Answer>): void =>
+      new Forwarded(leader, waiting).sendOn(connection);
     const onUnopened = (error: unknown): void => {
       if (!(error instanceof CannotForward) || waiting.unknownOutcome !== null) {
         return waiting.resolve('retry');

@@ -73,6 +73,7 @@ export function connectToPeer<Request, Answer extends Typed>(
         return requests.isOpen;
       },
       ask: (request) => promiseOf((receiver) => requests.send(request, receiver)),
+      send: (request, receiver) => requests.send(request, receiver),
       answers: (request) => requests.answers(request),
       close,
     };

@@ -7,10 +7,16 @@ import { Subscription } from 'rxjs';
 import { maxDelayMs } from '../clock/turn-scheduler.js';
 import type { Failure } from './protocol.js';
 
-export interface QueuedRequest {
+/** What a request takes of the limits. */
+export interface Room {
   /** A `write` is never applied after a later one. A `renewal` ignores the limits. */
   readonly kind: 'read' | 'write' | 'renewal';
   readonly bytes: number;
+  /** The number of writes that it stands for. Default 1. */
+  readonly count?: number;
+}
+
+export interface QueuedRequest extends Room {
   /** The start of its timeout. */
   readonly since: number;
   /** Makes one attempt, and calls `onEnd` once: with the refusal if overloaded, otherwise null. */
@@ -65,7 +71,7 @@ export class RequestQueue {
   /** Starts the request synchronously if there is room. */
   add(request: QueuedRequest): void {
     const place: Place = { request, number: (this.lastNumber += 1), next: null };
-    const isNext = this.line.first === null && this.hasRoom(request);
+    const isNext = this.line.first === null && this.hasRoom(request.bytes);
     if (isNext || request.kind === 'renewal') return this.start(place);
     if (this.line.length >= maxWaiting.requests) {
       return request.refuse(overloaded(`${maxWaiting.requests} requests wait for room`));
@@ -75,6 +81,44 @@ export class RequestQueue {
     }
     this.line.append(place);
     if (this.expiry.closed) this.watchTimeout();
+  }
+
+  get hasWrites(): boolean {
+    return this.running.writes > 0;
+  }
+
+  /** Whether these writes may start now, together. */
+  isOpenFor({ count = 1, bytes }: Room): boolean {
+    const { running, options } = this;
+    const fits = running.requests + count <= options.maxPending;
+    const isFree = fits && running.bytes + bytes <= options.maxPendingBytes;
+    return isFree && this.line.first === null && this.hasRoom(0) && this.slowdown === null;
+  }
+
+  /** Counts such writes until `end` or `onOverload`, and returns the number of the first. */
+  begin(room: Room): number {
+    const first = this.lastNumber + 1;
+    this.lastNumber += room.count ?? 1;
+    this.count(room, 1);
+    return first;
+  }
+
+  /** `number`: that of the last request that has its answer. */
+  end(room: Room, number: number): void {
+    this.count(room, -1);
+    if (room.kind === 'write') this.lastWritten = Math.max(this.lastWritten, number);
+    if (this.line.first === null || !this.turn.closed) return;
+    // The answers of one turn make room for one batch.
+    this.turn = this.options.scheduler.schedule(() => this.advance());
+  }
+
+  /** The request waits, and is tried again. */
+  onOverload(request: QueuedRequest, number: number, cause: Failure): void {
+    this.count(request, -1);
+    if (this.refused.push({ request, number, next: null }) > 1) return;
+    const requests = Math.ceil((this.running.requests + 1) / 2);
+    this.slowdown = { cause, requests, since: this.options.scheduler.now() };
+    this.resumeLater();
   }
 
   /** Ends the requests that wait, except those to `keep`. */
@@ -89,7 +133,7 @@ export class RequestQueue {
     this.advance();
   }
 
-  private hasRoom({ bytes }: QueuedRequest): boolean {
+  private hasRoom(bytes: number): boolean {
     const { running, slowdown } = this;
     const { maxPending, maxPendingBytes, scheduler } = this.options;
     if (this.refused.length > 0) return false;
@@ -102,30 +146,17 @@ export class RequestQueue {
     return running.requests === 0 || running.bytes + bytes <= maxPendingBytes;
   }
 
-  private start(place: Place): void {
-    const { request, number } = place;
+  private start({ request, number }: Place): void {
     this.count(request, 1);
-    request.start((overload) => {
-      this.count(request, -1);
-      if (overload !== null) return this.onRefused(place, overload);
-      if (request.kind === 'write') this.lastWritten = Math.max(this.lastWritten, number);
-      if (this.line.first === null || !this.turn.closed) return;
-      // The answers of one turn make room for one batch.
-      this.turn = this.options.scheduler.schedule(() => this.advance());
-    });
+    request.start((overload) =>
+      overload === null ? this.end(request, number) : this.onOverload(request, number, overload),
+    );
   }
 
-  private count({ kind, bytes }: QueuedRequest, sign: 1 | -1): void {
-    this.running.requests += sign;
+  private count({ kind, bytes, count = 1 }: Room, sign: 1 | -1): void {
+    this.running.requests += sign * count;
     this.running.bytes += sign * bytes;
-    if (kind === 'write') this.running.writes += sign;
-  }
-
-  private onRefused(place: Place, cause: Failure): void {
-    if (this.refused.push(place) > 1) return;
-    const requests = Math.ceil((this.running.requests + 1) / 2);
-    this.slowdown = { cause, requests, since: this.options.scheduler.now() };
-    this.resumeLater();
+    if (kind === 'write') this.running.writes += sign * count;
   }
 
   private resumeLater(): void {
@@ -157,7 +188,7 @@ export class RequestQueue {
     const { line } = this;
     this.turn.unsubscribe();
     for (let place = line.first; place !== null; place = line.first) {
-      const hasRoom = this.hasRoom(place.request);
+      const hasRoom = this.hasRoom(place.request.bytes);
       const isLate = this.hasWaited(place.request, hasRoom ? latestStart : 1);
       if (!hasRoom && !isLate) break;
       line.shift(place);

@@ -122,7 +122,7 @@ export class HostedNode implements StartedNode {
         followAfterHandOverMs,
         connect: (each) => this.others.connect(each),
         identity: () => this.identity(address),
-        onRequest: (request) => this.metrics.measure(request),
+        onRequest: (request, count) => this.metrics.measure(request, count),
       },
       {
         ...clientExtensions,

@@ -19,6 +19,7 @@ import {
   changeOfCommands,
   noteNewBatch,
   nothingLost,
+  requireSameBatch,
   sameKinds,
 } from '../codec/round-trip.js';
 import type { Codec } from '../codec/values.js';
@@ -92,13 +93,13 @@ class Packer<Command, Batch> {
     private readonly unpack: (batch: Batch) => readonly Command[],
     private readonly traits: { readonly isOfRxraft: boolean; readonly hasTrailer: boolean },
   ) {
-    this.note = { unpack, isPlain: true, checkedBy: [] };
+    this.note = { unpack, isPlain: true, checkedBy: [], verify: requireSameBatch };
   }
 
   onStore(codec: Codec<Batch> | undefined): void {
     if (codec === undefined || isTrustedCodec(codec)) return;
     this.stored = codec;
-    this.note = { unpack: this.unpack, isPlain: !this.ownPack, checkedBy: [codec] };
+    this.note = { ...this.note, isPlain: !this.ownPack, checkedBy: [codec] };
   }
 
   /**

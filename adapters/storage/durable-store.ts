@@ -11,7 +11,6 @@ import type { LogIndex, LogPosition, Term } from '../../lib/position.js';
 import { comparePositions, origin } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
 import { unpackEntries, unpackSnapshot } from '../codec/entries.js';
-import { snapshotCodec } from '../codec/state-codec.js';
 import { byteCodec, valueCodec } from '../codec/values.js';
 import { errorMessage } from '../errors.js';
 import { invalidWrite, storeOf } from './group-commit.js';
@@ -68,6 +67,7 @@ export interface KeyValueBackend extends Readable {
   errorOf(cause: unknown): StoreError;
 }
 
+/** `snapshots` is `byteCodec`, or the `snapshotCodec` of a user's codec. */
 export interface Place<C, S> extends Codecs<C, S>, Identity {
   /** The folder or the name of the database, for errors. */
   readonly where: string;
@@ -93,7 +93,6 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
   const { where, cluster, node } = place;
   const { recovered, writer: firstWriter, isNew } = await recover(backend, place);
   let writer = firstWriter;
-  const states = snapshotCodec(place.snapshots);
   const lost = await readLost(backend, where, recovered);
   const operations = writer.batchOf([{ hardState: lost.hardState }], recovered.generation + 1);
   const generation = recovered.generation + 1 + lost.generations;
@@ -166,7 +165,7 @@ async function open<C, S>(backend: KeyValueBackend, place: Place<C, S>): Promise
     },
     where,
     snapshots: {
-      encode: (data) => copyOfBytes(states.encode(data)),
+      encode: (data) => copyOfBytes(place.snapshots.encode(data)),
       isInLog: (position) => writer.has(position),
     },
     write,
@@ -334,7 +333,7 @@ async function readSnapshot<C, S>(
   if (number !== snapshotBatch) {
     throw missing(where, `the snapshot is of batch ${number}, not of ${snapshotBatch}`);
   }
-  return decoded(() => unpackSnapshot(body, snapshotCodec(snapshots)), location);
+  return decoded(() => unpackSnapshot(body, snapshots), location);
 }
 
 /** Reads the records in order. Each replaces the entries that it overlaps. */

@@ -11,6 +11,7 @@ import {
   timer,
 } from 'rxjs';
 import type { LogIndex } from '../../../lib/position.js';
+import { isTurnScheduler } from '../../clock/turn-scheduler.js';
 import type { Receiver } from '../../clock/virtual-time.js';
 import { converting, promiseOf } from '../../clock/virtual-time.js';
 import type { RequestError } from '../../errors.js';
@@ -20,6 +21,7 @@ import { failureError, isFailure, overloadIn } from '../../rpc/protocol.js';
 import type { QueuedRequest } from '../../rpc/request-queue.js';
 import { RequestQueue } from '../../rpc/request-queue.js';
 import { unreachable } from '../../rpc/retry.js';
+import { Bursts } from './bursts.js';
 import { sizeOfItem } from './command-log.js';
 import type { NodeRequests } from './node-requests.js';
 import type { NodeOptions } from '../options.js';
@@ -29,6 +31,7 @@ import { notMemberNotice } from '../duties/membership-check.js';
 import type { OwnWritesOptions } from './own-writes.js';
 import { OwnWrites } from './own-writes.js';
 import type { Admission } from '../../rpc/admission.js';
+import type { Measure } from './local-request.js';
 import { LocalRequest } from './local-request.js';
 import type { Purpose } from './purpose.js';
 import { releaseTimeoutMs } from './purpose.js';
@@ -36,10 +39,10 @@ import { WriteWindow } from './write-window.js';
 
 type Bytes = Uint8Array;
 
-interface LocalNode extends Omit<OwnWritesOptions, 'askIndex'> {
+export interface LocalNode extends Omit<OwnWritesOptions, 'askIndex'> {
   readonly options: Pick<NodeOptions, 'id' | 'onRequest'>;
   readonly admission: Admission;
-  readonly requests: Pick<NodeRequests, 'answer'>;
+  readonly requests: Pick<NodeRequests, 'answer' | 'answerAll'>;
   readonly appliedIndex: () => LogIndex;
 }
 
@@ -50,6 +53,7 @@ export class LocalClient {
   private readonly ownWrites: OwnWrites;
   private readonly queue: RequestQueue;
   private readonly window: WriteWindow;
+  private readonly bursts: Bursts;
 
   constructor(private readonly node: LocalNode) {
     const { admission, timeoutMs, scheduler, tracker } = node;
@@ -64,6 +68,16 @@ export class LocalClient {
         node.requests.answer({ type: 'readIndex' }, false, (answer) =>
           onIndex(answer.type === 'readIndex' ? answer.index : null),
         ),
+    });
+    this.bursts = new Bursts({
+      node,
+      queue: this.queue,
+      window: this.window,
+      ownWrites: this.ownWrites,
+      ask: ({ request, receiver }) => this.askOne(request, receiver),
+      requestOf: ({ request, receiver }, since, measure) =>
+        this.requestOf(request, 'write', receiver, measure, since),
+      errorOf: (failure) => this.errorOf(failure),
     });
   }
 
@@ -116,6 +130,15 @@ export class LocalClient {
 
   /** Waits for room. Rejects with a RequestError. */
   ask(request: NodeRequest, receiver: Receiver<NodeAnswer>, purpose?: Purpose): void {
+    const isPlain = request.type === 'dispatch' && request.requestId === null && !purpose;
+    if (isPlain && isTurnScheduler(this.node.scheduler)) {
+      return this.bursts.add({ request, receiver });
+    }
+    this.bursts.flush();
+    this.askOne(request, receiver, purpose);
+  }
+
+  private askOne(request: NodeRequest, receiver: Receiver<NodeAnswer>, purpose?: Purpose): void {
     if (this.node.tracker.phase !== 'open') return receiver.reject(this.endedError());
     const kind = purpose === 'renewal' ? purpose : request.type === 'dispatch' ? 'write' : 'read';
     const isRelease = purpose === 'release';
@@ -126,6 +149,7 @@ export class LocalClient {
 
   /** Ends the requests that wait. Calls `onClosed` after the releases, at once without any. */
   close(onClosed: () => void): void {
+    this.bursts.flush();
     this.queue.refuseAll(
       unreachable(this.endedError().message),
       (request) => request instanceof LocalRequest && request.isRelease,
@@ -168,14 +192,16 @@ export class LocalClient {
     request: NodeRequest,
     kind: QueuedRequest['kind'],
     receiver: Receiver<NodeAnswer>,
+    measure: Measure | undefined = this.node.options.onRequest?.(request),
+    since?: number,
   ): LocalRequest<NodeAnswer> {
     const bytes = request.type === 'dispatch' ? sizeOfItem(request) : 0;
-    const queued = new LocalRequest(this.node, kind, bytes, receiver, (pending) =>
+    const attempt = (pending: LocalRequest<NodeAnswer>): void =>
       kind === 'write'
         ? this.window.add(pending, () => this.attempt(request, pending))
-        : this.attempt(request, pending),
-    );
-    queued.onAnswer = this.node.options.onRequest?.(request);
+        : this.attempt(request, pending);
+    const queued = new LocalRequest(this.node, kind, bytes, receiver, attempt, since);
+    queued.onAnswer = measure;
     return queued;
   }
 
@@ -197,7 +223,7 @@ export class LocalClient {
       if (requestId === null || isOwnAnswer) pending.resolve(answer);
       else
         this.ownWrites.wait(
-          requestId,
+          [requestId],
           converting(pending, () => answer),
         );
     });

@@ -8,11 +8,12 @@ import { failureError } from '../../rpc/protocol.js';
 import type { QueuedRequest } from '../../rpc/request-queue.js';
 import type { NodeAnswer } from '../protocol.js';
 
+/** Reports an outcome to the metrics. `count`: the number of commands that have it. Default 1. */
+export type Measure = (answer: NodeAnswer | Failure, count?: number) => void;
+
 export class LocalRequest<T> implements QueuedRequest, Receiver<T> {
-  readonly since: number;
   isRelease = false;
-  /** Reports the outcome to the metrics. */
-  onAnswer: ((answer: NodeAnswer | Failure) => void) | undefined | null;
+  onAnswer: Measure | undefined;
   onAttemptEnd: (() => void) | null = null;
   private onEnd: ((overload: Failure | null) => void) | undefined;
 
@@ -22,9 +23,8 @@ export class LocalRequest<T> implements QueuedRequest, Receiver<T> {
     readonly bytes: number,
     private readonly receiver: Receiver<T>,
     private readonly attempt: (request: LocalRequest<T>) => void,
-  ) {
-    this.since = node.scheduler.now();
-  }
+    readonly since: number = node.scheduler.now(),
+  ) {}
 
   start(onEnd: (overload: Failure | null) => void): void {
     const limit = this.node.admission.take(ownProgram, this.bytes);

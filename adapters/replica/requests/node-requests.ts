@@ -6,8 +6,10 @@ import type { Forwarding, ForwardingOptions, OnAnswer } from '../../rpc/forwardi
 import { forwarding } from '../../rpc/forwarding.js';
 import type { Identity } from '../../rpc/identity.js';
 import type { Failure } from '../../rpc/protocol.js';
+import { overloadIn } from '../../rpc/protocol.js';
 import type { RunningNode } from '../node.js';
 import type { ReplicatedState } from '../state/replicated-state.js';
+import type { LoggedCommand } from './command-log.js';
 import { RequestIds } from './command-log.js';
 import type { StatusTracker } from '../status.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../protocol.js';
@@ -63,19 +65,42 @@ export class NodeRequests {
       };
       return this.runInContext(() => this.forwarding.answer(request, true, onResult, who));
     }
-    if (request.type !== 'dispatch' || request.requestId !== null) {
-      return this.runInContext(() => this.forwarding.answer(request, isForwarded, onAnswer, who));
-    }
+    this.runInContext(() =>
+      request.type === 'dispatch' && request.requestId === null
+        ? this.dispatchNumbered(request.command, onAnswer, who)
+        : this.forwarding.answer(request, isForwarded, onAnswer, who),
+    );
+  }
+
+  /** `answer` for commands of this node. None overtakes one that is refused as overloaded. */
+  answerAll(
+    writes: readonly { readonly request: LoggedCommand }[],
+    onAnswer: (offset: number, answer: NodeAnswer | Failure, givenId?: Uint8Array) => void,
+  ): void {
+    let overload: Failure | null = null;
+    this.runInContext(() =>
+      writes.forEach(({ request }, offset) => {
+        if (overload !== null) return onAnswer(offset, overload);
+        this.dispatchNumbered(request.command, (answer, id) => {
+          overload ??= overloadIn(answer);
+          onAnswer(offset, answer, id);
+        });
+      }),
+    );
+  }
+
+  private dispatchNumbered(
+    command: Uint8Array,
+    onAnswer: (answer: NodeAnswer | Failure, givenId: Uint8Array) => void,
+    who?: Identity,
+  ): void {
     const number = this.requestIds.begin();
     const onEnd: OnAnswer<NodeAnswer> = (answer) => {
       this.requestIds.end(number);
       onAnswer(answer, requestId);
     };
     const requestId = this.requestIds.idOf(number);
-    const { type, command } = request;
-    this.runInContext(() =>
-      this.forwarding.answer({ type, requestId, command }, false, onEnd, who),
-    );
+    this.forwarding.answer({ type: 'dispatch', requestId, command }, false, onEnd, who);
   }
 
   /** One attempt with the known leader, for a caller that repeats its commands by itself. */

@@ -22,7 +22,8 @@ export interface OwnWritesOptions {
 }
 
 interface Write {
-  readonly requestId: RequestId;
+  /** Those that were not seen in the state yet. */
+  readonly requestIds: RequestId[];
   readonly receiver: Receiver<null>;
   readonly since: number;
   /** The command is at or before this index. */
@@ -45,9 +46,9 @@ export class OwnWrites {
   }
 
   /** Rejects with an OutcomeUnknown if this node stops, or stays behind for `timeoutMs`. */
-  wait(requestId: RequestId, receiver: Receiver<null>): void {
+  wait(requestIds: RequestId[], receiver: Receiver<null>): void {
     const { scheduler } = this.options;
-    const write = { requestId, receiver, since: scheduler.now(), bound: Infinity };
+    const write = { requestIds, receiver, since: scheduler.now(), bound: Infinity };
     // Behind another write, it waits for the next applied entry.
     if (this.waiting.push(write) === 1 || this.options.tracker.phase === 'ended') this.release();
     if (this.waiting.length === 0 || !this.checks.closed) return;
@@ -61,7 +62,9 @@ export class OwnWrites {
     const lateSince = (): number => scheduler.now() - Math.max(timeoutMs, 4 * checkMs);
     const ended: (readonly [Write, boolean])[] = [];
     for (const write of this.waiting) {
-      const isApplied = appliedIndex >= write.bound || replicated.hasApplied(write.requestId);
+      const { requestIds: ids } = write;
+      while (ids.length > 0 && replicated.hasApplied(ids.at(-1) as RequestId)) ids.pop();
+      const isApplied = appliedIndex >= write.bound || ids.length === 0;
       if (!isApplied && !hasEnded && write.since > lateSince()) break;
       ended.push([write, isApplied]);
     }

@@ -5,12 +5,14 @@
 import type { SchedulerLike } from 'rxjs';
 import type { Failure, Typed } from '../../rpc/protocol.js';
 import { isCertain, overloadIn } from '../../rpc/protocol.js';
+import type { Room } from '../../rpc/request-queue.js';
 
 const maxWrites = 2048;
 const maxBytes = 8 << 20;
 
-interface Write {
-  readonly bytes: number;
+type Size = Omit<Room, 'kind'>;
+
+interface Write extends Size {
   /** Returns it to the queue of its client. */
   endAttempt(overload: Failure): void;
 }
@@ -28,12 +30,23 @@ export class WriteWindow {
 
   /** Call `onAnswer` once after `start` was called. */
   add(write: Write, start: () => void): void {
-    if (this.held.size === 0 && this.hasRoom) this.begin(write, start);
-    else this.held.set(write, start);
+    if (!this.isOpen) return void this.held.set(write, start);
+    this.begin(write);
+    start();
   }
 
-  onAnswer({ bytes }: Write, answer: Typed): void {
-    this.writes -= 1;
+  get isOpen(): boolean {
+    return this.held.size === 0 && this.hasRoom;
+  }
+
+  /** Counts writes that start now, until `onAnswer`. */
+  begin({ bytes, count = 1 }: Size): void {
+    this.writes += count;
+    this.bytes += bytes;
+  }
+
+  onAnswer({ bytes, count = 1 }: Size, answer: Typed): void {
+    this.writes -= count;
     this.bytes -= bytes;
     if (this.held.size === 0) return;
     const overload = overloadIn(answer);
@@ -55,14 +68,9 @@ export class WriteWindow {
     for (const [write, start] of this.held) {
       if (!this.hasRoom && !this.hasFailed) break;
       this.held.delete(write);
-      this.begin(write, start);
+      this.begin(write);
+      start();
     }
     this.isScheduled = this.hasFailed = false;
-  }
-
-  private begin({ bytes }: Write, start: () => void): void {
-    this.writes += 1;
-    this.bytes += bytes;
-    start();
   }
 }

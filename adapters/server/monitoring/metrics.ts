@@ -11,6 +11,7 @@ import type { Input } from '../../../lib/input.js';
 import type { NodeId } from '../../../lib/position.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../../replica/protocol.js';
 import type { Batch } from '../../replica/operators/unloading.js';
+import type { Measure } from '../../replica/requests/local-request.js';
 import type { Failure } from '../../rpc/protocol.js';
 import { isCertain, isFailure } from '../../rpc/protocol.js';
 import type { SnapshotFile } from '../../storage/disk/disk-store.js';
@@ -156,30 +157,39 @@ export class NodeMetrics {
     return Math.round(Math.max(this.recent.writeMs, inFlightMs));
   }
 
-  /** Measures a request of a client, until the returned function gets the answer. */
-  measure({ type }: NodeRequest): (answer: NodeAnswer | Failure) => void {
-    const begin = this.startRequest(type);
-    return (answer) => this.onAnswer(type, begin, answer);
+  /** Measures requests of a client, until the returned function has got their answers. */
+  measure({ type }: NodeRequest, count = 1): Measure {
+    const begin = this.startRequest(type, count);
+    return (answer, answered) => this.onAnswer(type, begin, answer, answered);
   }
 
   /** Starts a measurement. Pass the returned time to `onAnswer`. */
-  startRequest(type: NodeRequest['type']): number {
-    if (type === 'dispatch') this.pendingWrites += 1;
+  startRequest(type: NodeRequest['type'], count = 1): number {
+    if (type === 'dispatch') this.pendingWrites += count;
     return this.now();
   }
 
-  onAnswer(type: NodeRequest['type'], begin: number, answer: NodeAnswer | Failure): void {
+  onAnswer(
+    type: NodeRequest['type'],
+    begin: number,
+    answer: NodeAnswer | Failure,
+    count = 1,
+  ): void {
     const isWrite = type === 'dispatch';
     if (!isWrite && type !== 'query' && type !== 'readIndex') return;
     const elapsedMs = this.now() - begin;
-    this.requests.record(elapsedMs / 1000, { type: isWrite ? 'write' : 'read' });
+    const labels = { type: isWrite ? 'write' : 'read' };
     const isFailed = isFailure(answer);
-    if (isWrite) this.pendingWrites -= 1;
-    if (isWrite && !isCertain(answer)) this.failedWrites.inc();
+    if (isWrite) this.pendingWrites -= count;
+    if (isWrite && !isCertain(answer)) this.failedWrites.inc(count);
     if (isFailed) {
-      this.refused.inc({ reason: answer.type === 'refused' ? answer.reason : 'unknown' });
+      this.refused.inc({ reason: answer.type === 'refused' ? answer.reason : 'unknown' }, count);
     }
-    this.options.onAnswered?.(elapsedMs, isFailed);
+    // Neither prom-client nor OpenTelemetry takes a value with a weight.
+    for (let left = count; left > 0; left -= 1) {
+      this.requests.record(elapsedMs / 1000, labels);
+      this.options.onAnswered?.(elapsedMs, isFailed);
+    }
   }
 
   /** Counts a request that was refused before it reached the node. */
