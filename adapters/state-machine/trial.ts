@@ -27,7 +27,7 @@ export interface PackedCommands<Command, Batch> {
 export interface Tip<Command, Result, Batch> {
   /**
    * Runs the commands of an entry, and moves on to the state after them. Must not throw.
-   * `isJoined`: the entry before it is of the same proposal, whose outcomes need only its last state.
+   * `isJoined`: it continues a proposal, whose outcomes need only the last state.
    */
   run(
     given: PackedCommands<Command, Batch>,

@@ -9,16 +9,18 @@
  * overloaded. In virtual time all do.
  */
 import type { Receiver } from '../../clock/virtual-time.js';
+import type { Admission } from '../../rpc/admission.js';
 import { ownProgram } from '../../rpc/admission.js';
 import type { Failure } from '../../rpc/protocol.js';
 import { isCertain, isFailure, overloadIn } from '../../rpc/protocol.js';
 import type { RequestQueue } from '../../rpc/request-queue.js';
+import type { NodeOptions } from '../options.js';
 import type { NodeAnswer, NodeRequest } from '../protocol.js';
 import type { RequestId } from './command-log.js';
 import { sizeOfItem } from './command-log.js';
-import type { LocalNode } from './local-client.js';
 import type { LocalRequest, Measure } from './local-request.js';
-import type { OwnWrites } from './own-writes.js';
+import type { NodeRequests } from './node-requests.js';
+import type { OwnWrites, OwnWritesOptions } from './own-writes.js';
 import type { WriteWindow } from './write-window.js';
 
 export interface Write {
@@ -28,7 +30,11 @@ export interface Write {
 
 /** What a burst shares with the single requests of its client. */
 export interface BurstParts {
-  readonly node: LocalNode;
+  readonly node: Pick<OwnWritesOptions, 'tracker' | 'scheduler'> & {
+    readonly options: Pick<NodeOptions, 'onRequest'>;
+    readonly admission: Admission;
+    readonly requests: Pick<NodeRequests, 'answerAll'>;
+  };
   readonly queue: RequestQueue;
   readonly window: WriteWindow;
   readonly ownWrites: OwnWrites;

@@ -39,7 +39,7 @@ import { WriteWindow } from './write-window.js';
 
 type Bytes = Uint8Array;
 
-export interface LocalNode extends Omit<OwnWritesOptions, 'askIndex'> {
+interface LocalNode extends Omit<OwnWritesOptions, 'askIndex'> {
   readonly options: Pick<NodeOptions, 'id' | 'onRequest'>;
   readonly admission: Admission;
   readonly requests: Pick<NodeRequests, 'answer' | 'answerAll'>;
