@@ -2,7 +2,7 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-import { filter, firstValueFrom, Subject } from 'rxjs';
+import { filter, firstValueFrom, pipe, Subject, tap } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { encodedSnapshots } from '../../adapters/codec/snapshot-store.js';
 import { clock } from '../../adapters/clock/clock.js';
@@ -20,6 +20,7 @@ import {
 import type { LogEntry } from '../../lib/entries.js';
 import { entriesOf, positionedEntries } from '../../lib/entries.js';
 import { loop, raft } from '../../lib/index.js';
+import type { NetworkInput } from '../../lib/input.js';
 import type { AppendEntriesCall } from '../../lib/message.js';
 
 const codec = messageCodec(byteCodec);
@@ -71,6 +72,8 @@ afterEach(() => cleanups.splice(0).forEach((each) => each()));
 interface Member {
   readonly texts: StateMachine<number, string, number>;
   readonly error$: Subject<unknown>;
+  /** The number of entries in each call that this node has received. */
+  readonly received: number[];
 }
 
 /** The servers of two nodes, and a function that starts a node. */
@@ -108,13 +111,23 @@ async function openPair(
       commands: valueCodec<readonly string[]>({ bytes }),
       snapshots: encodedSnapshots(valueCodec<number>()),
     });
-    const adapters = { clock: clock(), storage, network, stateMachine: texts.adapter };
+    const received: number[] = [];
+    const counting = tap<NetworkInput<readonly string[], number>>((input) => {
+      if (!('message' in input) || input.message.type !== 'appendEntriesCall') return;
+      received.push(input.message.entries.length);
+    });
+    const adapters = {
+      clock: clock(),
+      storage,
+      network: pipe(network, counting),
+      stateMachine: texts.adapter,
+    };
     // All entries of a turn are one message.
     const core = raft({ id, initialVoters: ids, ...recovered }, turnScheduler);
     const running = loop(core, adapters);
     const subscription = running.subscribe({ error: (error: unknown) => error$.next(error) });
     cleanups.push(() => subscription.unsubscribe());
-    return { texts, error$ };
+    return { texts, error$, received };
   };
 }
 
@@ -138,6 +151,17 @@ it("a burst stays within the limit of the network's codec", async () => {
   await dispatch(members, 'first');
   const ends = Array.from({ length: 60 }, () => dispatch(members, 'x'.repeat(300)));
   expect(await Promise.all(ends)).toEqual(ends.map(() => expect.any(Number) as unknown));
+});
+
+it('the commit update of a single caller travels with its next command', async () => {
+  const open = await openPair();
+  const members = [open('a'), open('b')];
+  await dispatch(members, 'first');
+  for (let count = 0; count < 100; count += 1) await dispatch(members, 'x');
+  const calls = members.flatMap(({ received }) => received);
+  expect(calls.filter((length) => length > 0).length).toBeGreaterThanOrEqual(100);
+  // Heartbeats have no entries either.
+  expect(calls.filter((length) => length === 0).length).toBeLessThan(80);
 });
 
 describe('a cluster with frames of at most 1,000 bytes', () => {
