@@ -79,7 +79,7 @@ interface Member {
 /** The servers of two nodes, and a function that starts a node. */
 async function openPair(
   sizeOf?: () => number,
-  { maxFrameBytes = 1000, bytes = 64 << 20 } = {},
+  { maxFrameBytes = 1000, bytes = 64 << 20, hasTurns = true } = {},
 ): Promise<(id: string) => Member> {
   const ids = ['a', 'b'];
   const servers = await Promise.all(
@@ -123,7 +123,10 @@ async function openPair(
       stateMachine: texts.adapter,
     };
     // All entries of a turn are one message.
-    const core = raft({ id, initialVoters: ids, ...recovered }, turnScheduler);
+    const core = raft(
+      { id, initialVoters: ids, ...recovered },
+      hasTurns ? turnScheduler : undefined,
+    );
     const running = loop(core, adapters);
     const subscription = running.subscribe({ error: (error: unknown) => error$.next(error) });
     cleanups.push(() => subscription.unsubscribe());
@@ -154,7 +157,7 @@ it("a burst stays within the limit of the network's codec", async () => {
 });
 
 it('the commit update of a single caller travels with its next command', async () => {
-  const open = await openPair();
+  const open = await openPair(undefined, { hasTurns: false });
   const members = [open('a'), open('b')];
   await dispatch(members, 'first');
   for (let count = 0; count < 100; count += 1) await dispatch(members, 'x');
