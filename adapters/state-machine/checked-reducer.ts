@@ -10,6 +10,7 @@ import { differenceOf } from '../codec/difference.js';
 import { fingerprintOf } from '../codec/fingerprint.js';
 import type { ForStateMachine } from '../codec/for-state-machine.js';
 import { freeze, freezeState, isChangeInPlace } from '../codec/freeze.js';
+import { isRecord } from '../codec/realms.js';
 import { shownPosition } from '../codec/shown-position.js';
 import { CommandFailed, errorMessage, NotApplied, ReplayDiffers } from '../errors.js';
 import { CommandCheck } from './checks/command-check.js';
@@ -41,6 +42,18 @@ const noVerdicts: ReadonlyMap<number, never> = new Map<number, never>();
 
 /** A result may be the whole state, so the replay check compares only those with fewer parts. */
 const resultParts = 64;
+
+/** Whether the result is a short value, or a plain object of a few such values. */
+function isSmall(result: unknown): boolean {
+  if (typeof result !== 'object' || result === null) return isShort(result);
+  if (!isRecord(result)) return false;
+  const values = Object.values(result);
+  return values.length < resultParts && values.every(isShort);
+}
+
+function isShort(value: unknown): boolean {
+  return typeof value === 'string' ? value.length <= 1024 : Object(value) !== value;
+}
 
 const remedy =
   'Start the node with the reducer that it had, and keep what that does with logged commands. ' +
@@ -173,8 +186,15 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
         }
       }
       const verdicts = failures ?? noVerdicts;
+      const isLarge = outcomes.some(({ result }) => !isSmall(result));
       if (verdicts.size === 0)
-        return { batch, verdicts, outcomes, unpacked: { commands, bytes: unpacked?.bytes } };
+        return {
+          batch,
+          verdicts,
+          outcomes,
+          isLarge,
+          unpacked: { commands, bytes: unpacked?.bytes },
+        };
       const all = this.settings.unpack(batch);
       const onApplied = (): void => {
         let offset = outcomes.length;
@@ -193,7 +213,7 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
         if (again?.verdicts.size === 0) return { ...again, verdicts, onApplied };
         throw new TypeError('they come back changed once a failed one is left out');
       }
-      return { batch: rest, verdicts, outcomes, onApplied };
+      return { batch: rest, verdicts, outcomes, isLarge, onApplied };
     } catch (cause) {
       tip.state = before;
       const error = new NotApplied(`the commands can't be packed: ${errorMessage(cause)}`, {

@@ -48,7 +48,10 @@ export interface Returning<State, Command, Returned> {
   readonly reducer: (state: State, command: Command, at: CommandPosition) => Returned;
 }
 
-/** At a limit, requests are refused as `Overloaded`. */
+/**
+ * At a limit of pending requests, a `stateMachine` refuses further ones as `Overloaded`. Those of a
+ * replica wait for room first. A full batch only makes the next one begin.
+ */
 export interface StateMachineLimits {
   /**
    * Bytes of one command, by `sizeOf`, and of its packed batch. A longer one is refused as
@@ -93,7 +96,7 @@ export interface StateMachineOptions<
   readonly reducer: Reducer<State, Command, Result>;
   readonly initialState: State;
   /**
-   * Convert the commands of a turn into the data of one log entry, and back. Give both or none.
+   * Convert the commands of one log entry into its data, and back. Give both or none.
    * The leader unpacks each batch before it logs it. A command that makes either function throw, or
    * that comes back changed, rejects with `NotApplied`. If `unpack` throws for a logged entry, the
    * node ends, because other nodes may have applied it. A Buffer that `pack` returns reaches

@@ -28,7 +28,7 @@ export class Requests<State, Command, Result, Batch, Data> {
   /** Null: commands are logged without a trial. */
   trial: Trial<Command, Result, Batch> | null = null;
   readonly turns: Turns;
-  /** The core refuses a proposal with more entries, even if it has no other. */
+  /** Beyond this many pending requests, commands go alone: the core refuses a whole proposal. */
   maxEntries = Infinity;
   private readonly admission: AdmissionLimit;
   private send: ((input: StateMachineInput<Batch, Data>) => void) | null = null;
@@ -77,7 +77,8 @@ export class Requests<State, Command, Result, Batch, Data> {
     if (request === null) return;
     const { limits, scheduler } = this.settings;
     const sharesEntry = scheduler !== null || this.isHeld;
-    const room = Math.min(limits.maxBatchCommands, sharesEntry ? Infinity : this.maxEntries);
+    const room =
+      sharesEntry || this.admission.count <= this.maxEntries ? limits.maxBatchCommands : 1;
     if (this.bytes + bytes > limits.maxBatchBytes || this.commands.length >= room) this.propose();
     this.sharesEntry = sharesEntry;
     this.commands.push(prepared.command);

@@ -50,6 +50,8 @@ export interface Tried<Result, Batch> extends Pick<
   readonly batch: Batch | null;
   /** The commands that the batch lacks, by their offset in the given one. */
   readonly verdicts: ReadonlyMap<number, Verdict<Result>>;
+  /** A result may be as large as the state. */
+  readonly isLarge?: boolean;
 }
 
 export interface NewEntry<Command, Result, Batch> extends PackedCommands<Command, Batch> {
@@ -59,8 +61,8 @@ export interface NewEntry<Command, Result, Batch> extends PackedCommands<Command
 /** Those of one proposal. */
 type Entries<Command, Result, Batch> = readonly NewEntry<Command, Result, Batch>[];
 
-/** The outcomes of each may keep a copy of the state. The commands of further ones run again. */
-const maxKeptProposals = 64;
+/** A proposal, or a large result, may keep a copy of the state. Further commands run again. */
+const maxKeptStates = 64;
 
 export interface Proposer<Result, Batch> {
   nextNumber(): number;
@@ -187,18 +189,24 @@ export class Trial<Command, Result, Batch> {
     const { tip, position, follows } = end;
     const { term } = position;
     const all: Tried<Result, Batch>[] = [];
+    let states = 0;
     const stop = whileCounting(() => {
       for (const entry of entries) {
         const tried = tip.run(entry, { term, index: position.index + all.length }, all.length > 0);
         if (tried.batch === null) return tried;
         all.push(tried);
+        if (tried.isLarge) states += 1;
+        if (states === maxKeptStates) break;
       }
       return null;
     });
     if (stop !== null) this.onUnloggable(entries, all.length, stop, follows);
+    else if (all.length < entries.length)
+      this.queue.splice(this.next, 0, entries.slice(all.length));
     if (all.length === 0) return;
     const last = position.index + all.length - 1;
-    const isKept = this.kept.length < maxKeptProposals && this.kept.push(last) > 0;
+    const isKept = this.kept.length < maxKeptStates;
+    if (isKept) this.kept.push(...Array.from({ length: states || 1 }, () => last));
     const logged = entries.slice(0, all.length);
     const proposals = logged.map((entry, at) =>
       proposalOf(entry, all[at] as Tried<Result, Batch>, isKept ? last : undefined),

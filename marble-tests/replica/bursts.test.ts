@@ -58,10 +58,9 @@ describe.each(['a', 'b'] as const)('a burst on %s, where a leads', (id) => {
     };
     const { [id]: node } = await cluster(() => ({ onRequest }));
     expect(await Promise.all(range(600).map((each) => node.dispatch(each)))).toEqual(range(600));
-    expect([begun, answered]).toEqual([
-      [1, 512, 87],
-      [1, 512, 87],
-    ]);
+    expect(begun).toEqual([1, 512, 87]);
+    expect(answered.reduce((sum, count) => sum + count)).toBe(600);
+    expect(answered.length).toBeLessThan(10);
   });
 
   it('gives each result only when the state of this node has its command', async () => {
@@ -123,6 +122,35 @@ it('each command of a burst is applied once if its leader is lost', async () => 
   cut.clear();
   await vi.waitFor(() => expect(a.state).toEqual(b.state), 10_000);
   expect(b.state).toHaveLength(200);
+});
+
+it('the leader gives the outcomes of a burst in the order of its commands', async () => {
+  const { a } = await cluster();
+  const settled: number[] = [];
+  const note = (number: number) => () => settled.push(number);
+  await Promise.all([1, 2, 3, -4, 5].map((each) => a.dispatch(each).then(note(each), note(each))));
+  expect(settled).toEqual([1, 2, 3, -4, 5]);
+});
+
+it('a committed command has its result while the rest of its burst is cut off', async () => {
+  const { a, cut } = await cluster(() => ({
+    limits: { maxBatchCommands: 50 },
+    timeoutMs: 60_000,
+    // Each message has only some entries of a burst.
+    codecs: {
+      commands: {
+        encode: (number) => new TextEncoder().encode(String(number).padEnd(3000)),
+        decode: (bytes) => Number(new TextDecoder().decode(bytes)),
+      },
+    },
+  }));
+  const running = a.state$.subscribe(({ length }) => length > 1 && cut.add('a'));
+  let results = 0;
+  for (const each of range(1000)) a.dispatch(each).then(() => (results += 1), nameOf);
+  await vi.waitFor(() => expect(cut.size).toBe(1), 10_000);
+  await vi.waitFor(() => expect(results).toBe(a.state.length), 10_000);
+  expect(results).toBeLessThan(1000);
+  running.unsubscribe();
 });
 
 function nameOf(error: Error): string {

@@ -122,10 +122,22 @@ it('the leader runs the commands of a burst once', async () => {
   expect(reducer.mock.calls.length).toBeLessThan(3.2 * 500);
 });
 
-it('a burst beyond uncommittedEntries is not refused as a whole', async () => {
-  const { leader } = await cluster({}, { uncommittedEntries: 40 });
-  for (const round of range(3)) {
-    const outcomes = await Promise.allSettled(range(100).map(leader.dispatch));
-    expect([round, outcomes[0]?.status]).toEqual([round, 'fulfilled']);
-  }
+it('the commands of a burst that fit within uncommittedEntries are applied', async () => {
+  const { leader } = await cluster({}, { uncommittedEntries: 100 });
+  await Promise.allSettled(range(130).map(leader.dispatch));
+  expect(leader.state.slice(0, 100)).toEqual(range(100));
+});
+
+it('the leader keeps only a few results that may be large, such as the state', async () => {
+  const tried = new Set<unknown>();
+  const reducer = (list: State, number: number) => {
+    const state = [...list, number];
+    if (leader.state.length === 0) tried.add(state);
+    return { state, result: state as never };
+  };
+  const { leader, agreeOn } = await cluster({ reducer });
+  const results = await Promise.all(range(500).map(leader.dispatch));
+  expect(results).toEqual(range(500).map((at) => range(at + 1)));
+  expect(results.filter((result) => tried.has(result)).length).toBeLessThanOrEqual(128);
+  await agreeOn(range(500));
 });

@@ -12,8 +12,8 @@ import type { Receiver } from '../../clock/virtual-time.js';
 import type { Admission } from '../../rpc/admission.js';
 import { ownProgram } from '../../rpc/admission.js';
 import type { Failure } from '../../rpc/protocol.js';
-import { isCertain, isFailure, overloadIn } from '../../rpc/protocol.js';
-import type { RequestQueue } from '../../rpc/request-queue.js';
+import { isFailure, overloadIn } from '../../rpc/protocol.js';
+import type { RequestQueue, Room } from '../../rpc/request-queue.js';
 import type { NodeOptions } from '../options.js';
 import type { NodeAnswer, NodeRequest } from '../protocol.js';
 import type { RequestId } from './command-log.js';
@@ -45,7 +45,7 @@ export interface BurstParts {
   errorOf(failure: Failure): Error;
 }
 
-/** The first result of a burst waits for the last one. */
+/** A burst starts only if all of it has room. */
 const maxWrites = 512;
 const maxBytes = 512 << 10;
 
@@ -85,53 +85,61 @@ function start(parts: BurstParts, writes: readonly Write[], bytes: number): bool
   const since = node.scheduler.now();
   const measure = node.options.onRequest?.((writes[0] as Write).request, room.count);
   const { role, term } = tracker.current;
-  const results: (NodeAnswer | undefined)[] = [];
-  const ids: RequestId[] = [];
-  let [unanswered, lastNumber] = [writes.length, 0];
-  let uncertain: Failure | undefined;
+  let arrived: Results | null = null;
 
-  const release = (count: number, size: number, answer: NodeAnswer | Failure): void => {
-    admission.release(ownProgram, size, count);
-    window.onAnswer({ count, bytes: size }, answer);
+  const release = (part: Room, answer: NodeAnswer | Failure): void => {
+    admission.release(ownProgram, part.bytes, part.count);
+    window.onAnswer(part, answer);
   };
-  const end = (settle: (receiver: Receiver<NodeAnswer>, result: NodeAnswer) => void): void => {
-    release(room.count, room.bytes, uncertain ?? done);
-    queue.end(room, lastNumber);
-    results.forEach((result, at) => result && settle((writes[at] as Write).receiver, result));
-  };
-  const applied: Receiver<null> = {
-    resolve: () => end((receiver, result) => receiver.resolve(result)),
-    reject: (error) => end((receiver) => receiver.reject(error)),
+  const report = (): void => {
+    const results = arrived as Results;
+    const { ids, held } = results;
+    arrived = null;
+    measure?.(done, results.count);
+    const end = (settle: (each: Results['held'][0]) => void): void => {
+      release(results, done);
+      queue.end(results, results.lastNumber);
+      held.forEach(settle);
+    };
+    const resolve = (): void => end(([receiver, result]) => receiver.resolve(result));
+    const reject = (error: unknown): void => end(([receiver]) => receiver.reject(error));
+    if (ids.length === 0) resolve();
+    else ownWrites.wait(ids, { resolve, reject });
   };
   const onFailure = (write: Write, number: number, failure: Failure): void => {
-    if (overloadIn(failure) === null || tracker.phase !== 'open') {
-      lastNumber = Math.max(lastNumber, number);
-      if (!isCertain(failure)) uncertain = failure;
-      measure?.(failure);
-      return write.receiver.reject(parts.errorOf(failure));
-    }
     const single = parts.requestOf(write, since, measure);
-    room.count -= 1;
-    room.bytes -= single.bytes;
-    release(1, single.bytes, failure);
-    queue.onOverload(single, number, failure);
+    release(single, failure);
+    if (overloadIn(failure) !== null && tracker.phase === 'open') {
+      return queue.onOverload(single, number, failure);
+    }
+    queue.end(single, number);
+    measure?.(failure);
+    write.receiver.reject(parts.errorOf(failure));
   };
   node.requests.answerAll(writes, (at, answer, id) => {
-    if (isFailure(answer)) onFailure(writes[at] as Write, first + at, answer);
-    else {
-      results[at] = answer;
-      ids.push(id as RequestId);
-      lastNumber = Math.max(lastNumber, first + at);
-    }
-    unanswered -= 1;
-    if (unanswered > 0) return;
-    if (ids.length > 0) measure?.(done, ids.length);
-    const isOwnAnswer = role === 'leader' && term === tracker.current.term;
-    if (isOwnAnswer || ids.length === 0) applied.resolve(null);
-    else ownWrites.wait(ids, applied);
+    const write = writes[at] as Write;
+    if (isFailure(answer)) return onFailure(write, first + at, answer);
+    if (arrived === null) queueMicrotask(report);
+    arrived ??= { kind: 'write', count: 0, bytes: 0, lastNumber: 0, ids: [], held: [] };
+    arrived.count += 1;
+    arrived.bytes += sizeOfItem(write.request);
+    arrived.lastNumber = Math.max(arrived.lastNumber, first + at);
+    if (role === 'leader' && term === tracker.current.term) return write.receiver.resolve(answer);
+    arrived.ids.push(id as RequestId);
+    arrived.held.push([write.receiver, answer]);
   });
   return true;
 }
 
-/** Stands for the results of a burst. */
+/** The results of a burst that arrive at one go. */
+interface Results extends Room {
+  count: number;
+  bytes: number;
+  lastNumber: number;
+  /** Those of another leader wait until this node has applied their commands. */
+  readonly ids: RequestId[];
+  readonly held: [Receiver<NodeAnswer>, NodeAnswer][];
+}
+
+/** Stands for such results. */
 const done: NodeAnswer = { type: 'result', result: new Uint8Array() };
