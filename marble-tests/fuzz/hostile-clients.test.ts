@@ -10,6 +10,7 @@ import type { Answer } from '../../adapters/key-value/protocol.js';
 import { messageCodec } from '../../adapters/codec/messages.js';
 import { decodeTransaction, isTransaction } from '../../adapters/store/transactions/encoding.js';
 import { release } from '../../adapters/replica/formats.js';
+import type { NodeRequest } from '../../adapters/replica/protocol.js';
 import { nodeProtocol } from '../../adapters/replica/protocol.js';
 import { decodeRequests } from '../../adapters/rpc/protocol.js';
 import { askStatus } from '../../adapters/server/ask-node.js';
@@ -91,15 +92,24 @@ function isInvalid(frame: Uint8Array): boolean {
   }
 }
 
-/** A valid request may delete the keys of the correct client. That is no fault of the node. */
-function sparesHonestKeys(frame: Uint8Array): boolean {
+/**
+ * A valid request may delete the keys of the correct client. It may also take the vote of a running
+ * node, once a message of `c` makes that look safe. Neither is a fault of the node.
+ */
+function sparesHonestParts(frame: Uint8Array): boolean {
   try {
-    return !decodeRequests(nodeProtocol(), frame).some(
-      ({ asked: { request } }) => request.type === 'dispatch' && deletesRange(request.command),
+    return !decodeRequests(nodeProtocol(), frame).some(({ asked: { request } }) =>
+      request.type === 'dispatch' ? deletesRange(request.command) : takesVote(request),
     );
   } catch {
     return true;
   }
+}
+
+function takesVote(request: NodeRequest): boolean {
+  const running = ['a', 'b'];
+  if (request.type === 'changeVoters') return running.some((id) => !request.voters.includes(id));
+  return (request.type === 'barrier' || request.type === 'remove') && running.includes(request.id);
 }
 
 function deletesRange(command: Uint8Array): boolean {
@@ -160,7 +170,7 @@ async function round(number: number, port: number, to: string): Promise<void> {
   const [first = ''] = requests;
   const [client, peer] = ['client', 'peer'].map((path) => `ws://127.0.0.1:${port}/${path}`);
   await Promise.all([
-    sendFrames(client, nodeProtocol().name, some(requestsTarget).filter(sparesHonestKeys)),
+    sendFrames(client, nodeProtocol().name, some(requestsTarget).filter(sparesHonestParts)),
     sendFrames(client, nodeProtocol().name, some(answersTarget)),
     sendFrames(peer, undefined, [hello(to, 'messages'), ...some(messagesTarget).filter(isInvalid)]),
     sendFrames(peer, undefined, [hello(to, 'snapshot'), ...some(snapshotsTarget)]),
