@@ -1,10 +1,11 @@
 /** The commands that a busy program sends at one go are one request, with an outcome for each. */
 import { asapScheduler, filter, firstValueFrom, observeOn, pipe } from 'rxjs';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { assert, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { memoryNetwork } from '../../adapters/network/memory-network.js';
 import type { CustomReplicaOptions, RequestError } from '../../adapters/reducer/custom-replica.js';
 import { customReplica } from '../../adapters/reducer/custom-replica.js';
 import type { NodeOptions } from '../../adapters/replica/options.js';
+import { ReplicaNode } from '../../adapters/replica/replica-node.js';
 import { memoryStore } from '../../adapters/storage/memory-store.js';
 
 type List = readonly number[];
@@ -151,6 +152,22 @@ it('a committed command has its result while the rest of its burst is cut off', 
   await vi.waitFor(() => expect(results).toBe(a.state.length), 10_000);
   expect(results).toBeLessThan(1000);
   running.unsubscribe();
+});
+
+it('a small command does not overtake one that the leader refuses as overloaded', async () => {
+  const commands = {
+    encode: (length: number) => new Uint8Array(length),
+    decode: ({ length }: Uint8Array) => length,
+  };
+  const { a } = await cluster(() => ({ limits: { maxPendingBytes: 1000 }, codecs: { commands } }));
+  const writes = [600, 600, 10].map((length) => ({
+    request: { requestId: null, command: commands.encode(length) },
+  }));
+  const types: string[] = [];
+  assert(a.requests instanceof ReplicaNode);
+  a.requests.requests.answerAll(writes, (at, { type }) => (types[at] = type));
+  await vi.waitFor(() => expect(types).toEqual(['result', 'refused', 'refused']), 10_000);
+  expect(a.state).toEqual([600]);
 });
 
 function nameOf(error: Error): string {
