@@ -72,11 +72,12 @@ interface Retries {
   timer?: Subscription;
 }
 
-/** Lasts until the timer fires, or until the former connection has answered its writes. */
+/** Lasts until the former connection has answered its writes or is silent, and then `delayMs`. */
 interface WritePause<Request, Answer extends Typed> {
-  readonly cause: string;
+  cause: string;
   timer: Subscription;
-  readonly awaited?: Set<Call<Request, Answer>>;
+  delayMs: number;
+  readonly awaited: Set<Call<Request, Answer>>;
 }
 
 /** After this time without an answer, writes no longer wait for those at the former node. */
@@ -207,12 +208,15 @@ export class RpcClient<Request, Answer extends Typed> {
     }
     // Try each node once before the first delay.
     const failures = retries.count - this.urls.length + 1;
-    const isWrite = this.isWrite(call);
-    if (isWrite && this.writePause !== null) return this.onWriteEnded(call);
-    if (failures < 1) return this.attempt(call);
-    const delayMs = backoffMs(failures, { reconnectDelayMs, random });
-    if (isWrite) this.writePause = { cause: text, timer: this.resumeWritesIn(delayMs) };
-    else retries.timer = this.scheduler.schedule(() => this.attempt(call), delayMs);
+    const delayMs = (): number =>
+      failures < 1 ? 0 : backoffMs(failures, { reconnectDelayMs, random });
+    if (this.isWrite(call)) {
+      const pause = (this.writePause ??= this.pauseFor([call], text));
+      pause.cause = text;
+      pause.delayMs ||= delayMs();
+      this.onWriteEnded(call);
+    } else if (failures < 1) this.attempt(call);
+    else retries.timer = this.scheduler.schedule(() => this.attempt(call), delayMs());
   }
 
   private isWrite({ request }: Call<Request, Answer>): boolean {
@@ -222,10 +226,11 @@ export class RpcClient<Request, Answer extends Typed> {
   private onWriteEnded(call: Call<Request, Answer>): void {
     const pause = this.writePause;
     if (this.isIdle) return this.resumeWrites();
-    if (!pause?.awaited?.delete(call)) return;
-    if (pause.awaited.size === 0) return this.resumeWrites();
+    if (!pause?.awaited.delete(call)) return;
+    const delayMs = pause.awaited.size > 0 ? formerNodeMs : pause.delayMs;
+    if (delayMs === 0) return this.resumeWrites();
     pause.timer.unsubscribe();
-    pause.timer = this.resumeWritesIn(formerNodeMs);
+    pause.timer = this.resumeWritesIn(delayMs);
   }
 
   private resumeWritesIn(delayMs: number): Subscription {
@@ -304,7 +309,6 @@ export class RpcClient<Request, Answer extends Typed> {
       this.leave(former);
       this.urlIndex = this.urls.indexOf(url);
       this.current = this.dial(url);
-      this.awaitWritesAt(former);
       if (former.requests.isIdle) former.close();
     }
     if (isCutOff) former.close('the node knows no leader');
@@ -315,12 +319,13 @@ export class RpcClient<Request, Answer extends Typed> {
     const writes = [...this.calls].filter(
       (call) => call.connection === former && this.isWrite(call),
     );
-    if (writes.length === 0) return;
-    this.writePause ??= {
-      cause: `${former.address}: no answer to an earlier command`,
-      timer: this.resumeWritesIn(formerNodeMs),
-      awaited: new Set(writes),
-    };
+    const cause = `${former.address}: no answer to an earlier command`;
+    if (writes.length > 0) this.writePause ??= this.pauseFor(writes, cause);
+  }
+
+  private pauseFor(writes: Call<Request, Answer>[], cause: string): WritePause<Request, Answer> {
+    const timer = this.resumeWritesIn(formerNodeMs);
+    return { cause, timer, delayMs: 0, awaited: new Set(writes) };
   }
 
   /** Sends further requests to the next node. The connection closes after its last answer. */
@@ -331,6 +336,7 @@ export class RpcClient<Request, Answer extends Typed> {
     this.search.unsubscribe();
     this.searchDelayMs = 0;
     this.draining.add(connection);
+    if (!this.isClosed) this.awaitWritesAt(connection);
   }
 
   private dial(url: string): SocketConnection<Request, Answer> {

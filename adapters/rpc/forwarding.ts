@@ -3,8 +3,15 @@
  *
  * In the paper, a follower redirects the client (§8). This node forwards the request instead, over
  * one hop at most: a node that does not lead refuses forwarded requests.
+ *
+ * Commands keep their order when the leader changes:
+ *
+ *     commands        -a-b---c----
+ *     old leader      -a-b--------
+ *     its refusals    -----a---b--      c waits for a and b
+ *     new leader      -----------(abc)
  */
-import type { Observable, SchedulerLike } from 'rxjs';
+import type { Observable, SchedulerLike, Subscription } from 'rxjs';
 import {
   AsyncSubject,
   BehaviorSubject,
@@ -39,6 +46,8 @@ import { finalAnswer, lostOutcome } from './retry.js';
 export interface ForwardingOptions<Request, Answer extends Typed> {
   readonly id: NodeId;
   readonly protocol: Pick<Protocol<Request, Answer>, 'isRead' | 'isRepeatable'>;
+  /** Whether the request must not overtake earlier ones of this kind. */
+  readonly isOrdered: (request: Request) => boolean;
   /**
    * Answers the requests that every node can answer. Null: only the leader can. Never rejects.
    */
@@ -66,7 +75,8 @@ export type OnAnswer<Answer> = (answer: Answer | Failure) => void;
 export interface Forwarding<Request, Answer extends Typed> {
   /**
    * `forwarded`: the request comes from another node, not from a client. `who`: the client, which
-   * the leader checks as well. `timeoutMs`: replaces that option.
+   * the leader checks as well. `timeoutMs`: replaces that option. With 0, the caller repeats its
+   * requests, and keeps their order.
    */
   answer(
     request: Request,
@@ -94,6 +104,8 @@ interface LeaderConnection<Request, Answer extends Typed> {
 class WaitingRequest<Request, Answer extends Typed> implements Receiver<Answer> {
   /** Set if an earlier attempt may have applied the command. */
   unknownOutcome: Failure | null = null;
+  /** Set once it has waited. */
+  wait: Subscription | undefined;
 
   constructor(
     private readonly forwarder: Forwarder<Request, Answer>,
@@ -102,6 +114,8 @@ class WaitingRequest<Request, Answer extends Typed> implements Receiver<Answer> 
     readonly onAnswer: OnAnswer<Answer>,
     readonly who: Identity | undefined,
     readonly deadline: number,
+    /** Its place among the ordered requests, from 1 on. 0: it is not one of them. */
+    readonly number: number,
   ) {}
 
   resolve(attempt: Attempt<Answer>): void {
@@ -152,10 +166,20 @@ export function forwarding<Request, Answer extends Typed>(
 /** How long a deposed leader may still answer old requests. */
 const lastAnswersMs = 200;
 
+/** After this time, held commands no longer wait for those under way: a node has failed then. */
+const maxHoldMs = 1000;
+
 class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, Answer> {
   private leader: NodeId | null = null;
   /** The connection to the last leader that was not this node. */
   private current: LeaderConnection<Request, Answer> | null = null;
+  /** The ordered requests between two attempts. */
+  private readonly held = new Set<WaitingRequest<Request, Answer>>();
+  private heldSince = 0;
+  private lastNumber = 0;
+  /** The attempts of ordered requests that have not ended, and the leader of the last one. */
+  private underWay = 0;
+  private target: NodeId | null = null;
   private readonly closed$ = new BehaviorSubject(false);
   private readonly leaderSubscription;
   private readonly timeoutMs: number;
@@ -188,21 +212,22 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
     }
     if (answer === null) {
       const deadline = this.scheduler.now() + timeoutMs;
-      this.attempt(new WaitingRequest(this, request, forwarded, onAnswer, who, deadline));
+      const number = timeoutMs > 0 && this.options.isOrdered(request) ? ++this.lastNumber : 0;
+      const waiting = new WaitingRequest(this, request, forwarded, onAnswer, who, deadline, number);
+      const isBehind = this.held.size > 0 || (this.underWay > 0 && this.target !== this.leader);
+      if (isBehind && this.keepsOrder(waiting)) this.attemptLater(waiting);
+      else this.attempt(waiting);
     } else if (isPromise(answer)) void answer.then(onAnswer);
     else onAnswer(answer);
   }
 
   /** Answers the request, or repeats it. */
   onAttemptEnded(waiting: WaitingRequest<Request, Answer>, attempt: Attempt<Answer>): void {
-    const { onAnswer } = waiting;
     const answer =
       attempt === 'retry' ? null : finalAnswer(this.options.protocol, waiting, attempt);
-    if (answer !== null) return onAnswer(answer);
-    this.nextAttempt$(waiting.deadline).subscribe((isDue) => {
-      if (isDue) this.attempt(waiting);
-      else onAnswer(waiting.unknownOutcome ?? noLeader(this.options.id));
-    });
+    if (answer !== null) return this.end(waiting, answer);
+    if (waiting.number > 0) this.underWay -= 1;
+    this.attemptLater(waiting);
   }
 
   close(): void {
@@ -211,8 +236,52 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
     this.disconnect();
   }
 
+  /** Ends an attempt with the last answer. */
+  private end(waiting: WaitingRequest<Request, Answer>, answer: Answer | Failure): void {
+    if (waiting.number > 0) this.underWay -= 1;
+    waiting.onAnswer(answer);
+  }
+
+  /** A forwarded request that this node must refuse is ordered by its sender. */
+  private keepsOrder({ number, forwarded }: WaitingRequest<Request, Answer>): boolean {
+    return number > 0 && (!forwarded || this.leader === this.options.id);
+  }
+
+  private attemptLater(waiting: WaitingRequest<Request, Answer>): void {
+    const { held, scheduler } = this;
+    if (held.size === 0) this.heldSince = scheduler.now();
+    if (waiting.number > 0) held.add(waiting);
+    waiting.wait = this.nextAttempt$(waiting.deadline).subscribe((isDue) => {
+      if (isDue && this.keepsOrder(waiting)) {
+        const awaitsAnswers = this.underWay > 0 && scheduler.now() < this.heldSince + maxHoldMs;
+        return awaitsAnswers || this.leader === null ? this.attemptLater(waiting) : this.resume();
+      }
+      held.delete(waiting);
+      if (isDue) this.attempt(waiting);
+      else waiting.onAnswer(waiting.unknownOutcome ?? noLeader(this.options.id));
+    });
+  }
+
+  /** Attempts the held requests in their order, until one is refused. */
+  private resume(): void {
+    const { held } = this;
+    let isRefused = false;
+    for (const waiting of [...held].sort((a, b) => a.number - b.number)) {
+      if (!held.delete(waiting)) continue;
+      waiting.wait?.unsubscribe();
+      if (isRefused) this.attemptLater(waiting);
+      else this.attempt(waiting);
+      isRefused ||= held.has(waiting);
+    }
+    this.heldSince = this.scheduler.now();
+  }
+
   private attempt(waiting: WaitingRequest<Request, Answer>): void {
     const { id, answerAsLeader } = this.options;
+    if (waiting.number > 0) {
+      this.underWay += 1;
+      if (this.keepsOrder(waiting)) this.target = this.leader;
+    }
     if (this.leader === id) {
       try {
         answerAsLeader(waiting.request, waiting);
@@ -222,7 +291,7 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
       }
     } else if (waiting.forwarded) {
       const text = `${id} is not the leader`;
-      waiting.onAnswer(waiting.unknownOutcome ?? { type: 'refused', reason: 'notLeader', text });
+      this.end(waiting, waiting.unknownOutcome ?? { type: 'refused', reason: 'notLeader', text });
     } else if (this.leader === null) {
       waiting.resolve('retry');
     } else {
@@ -242,7 +311,7 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
       const text =
         `${this.options.id} can't forward requests to the leader ${leader}: ${error.message}, ` +
         `or send the request to ${leader}`;
-      waiting.onAnswer({ type: 'refused', reason: 'notLeader', text });
+      this.end(waiting, { type: 'refused', reason: 'notLeader', text });
     };
     this.connectionTo(leader).subscribe({ next: ask, error: onUnopened });
   }

@@ -98,6 +98,7 @@ beforeEach(() => {
     id: 'a',
     leader$,
     protocol: nodeProtocol(),
+    isOrdered: ({ type }) => type === 'dispatch',
     answerAsLeader: (request, receiver) =>
       void leader.answer(request).then(
         (answer) => receiver.resolve(answer),
@@ -239,6 +240,26 @@ describe('a follower', () => {
     expect(await write).toMatchObject({ type: 'unknown' });
     expect(await read).toEqual(done);
     expect(next.asked).toEqual([get]);
+  });
+
+  it('holds a write, but no read, while an earlier write is at the former leader', async () => {
+    const next = new FakePeer('c', []);
+    peers = { b: [new FakePeer('b', ['hang'])], c: [next] };
+    void ask(put);
+    await vi.advanceTimersByTimeAsync(5);
+    leader$.next('c');
+    const [write, read] = [ask(put), ask(get)];
+    await vi.advanceTimersByTimeAsync(150);
+    expect(next.asked).toEqual([get]);
+    await vi.advanceTimersByTimeAsync(100);
+    expect([await write, await read, next.asked]).toEqual([done, done, [get, put]]);
+  });
+
+  it('holds a refused write for a second at most while an earlier one hangs', async () => {
+    peers['b'] = [new FakePeer('b', ['hang', notLeader])];
+    void ask(put);
+    const [answer, elapsedMs] = await answered(put);
+    expect([answer, Math.round(elapsedMs / 100)]).toEqual([done, 10]);
   });
 
   it('retries a write that was certainly not sent', async () => {

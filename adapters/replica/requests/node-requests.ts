@@ -41,6 +41,7 @@ export class NodeRequests {
       ...options,
       leader$,
       protocol: nodeProtocol(),
+      isOrdered: ({ type }) => type === 'dispatch',
       answerLocally: (request) => this.answerLocally(request),
       answerAsLeader: (request, receiver) => options.running()?.leader.answer(request, receiver),
     });
