@@ -2,6 +2,7 @@
  * Freezes states. A snapshot is encoded while commands are applied, so a change in place would get
  * into it on some nodes, and not on others. And a command that fails must leave no change behind.
  */
+import { addFastCopies } from './fast-copies.js';
 import { isCollection, isInnerNode, isLazy } from './immutable.js';
 import { isDate, isMap, isObject, isRecord, isSet } from './realms.js';
 import { aBuffer, noPrototype, pathAlong, validateRestorable } from './restorable.js';
@@ -123,6 +124,7 @@ class Walk {
     if (fault !== null) throw new TypeError(`${refusalText}${fault} (at ${pathAlong(this.chain)})`);
     if (items !== undefined) {
       this.visitItems(items, Array.isArray(previous) ? previous : none);
+      addFastCopies(value, items.length);
     } else if (isRecord(value)) {
       this.visitFields(value, previous);
     } else if (isCollection(value)) {
@@ -204,7 +206,8 @@ export function freezeContainer(value: unknown): boolean {
   if (!isObject(value) || Object.isFrozen(value)) return false;
   if (isMap(value)) Object.defineProperties(value, { set: refused, ...refusedMethods });
   else if (isSet(value)) Object.defineProperties(value, { add: refused, ...refusedMethods });
-  else if (!Array.isArray(value) && !isRecord(value)) return false;
+  else if (Array.isArray(value)) addFastCopies(value, value.length);
+  else if (!isRecord(value)) return false;
   Object.freeze(value);
   return true;
 }

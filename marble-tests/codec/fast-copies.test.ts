@@ -1,0 +1,49 @@
+/** A large array of a state has its own methods for copies. Programs see no difference. */
+import { isDeepStrictEqual } from 'node:util';
+import * as fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { freeze, freezeState, freezeUntried } from '../../adapters/codec/freeze.js';
+
+const range = (length = 300) => Array.from({ length }, (_, at) => at);
+
+function outcomeOf(array: readonly unknown[], name: string, args: unknown[]): unknown {
+  try {
+    return Reflect.apply(Reflect.get(array, name) as () => unknown, array, args);
+  } catch (error) {
+    return (error as Error).name;
+  }
+}
+
+describe.each([freeze, freezeState, freezeUntried])('an array of %o', (frozen) => {
+  it('has these methods only if it is large, and equals a plain array', () => {
+    const [small, large] = [frozen(range(10)), frozen(range())];
+    expect([Object.hasOwn(small, 'with'), Object.hasOwn(large, 'with')]).toEqual([false, true]);
+    expect(large).toStrictEqual(range());
+    expect(isDeepStrictEqual(large, range())).toBe(true);
+    expect(() => large.push(1)).toThrow(TypeError);
+  });
+
+  it('gives the results and errors of a plain array', () => {
+    const array = frozen(range());
+    const odd = fc.constantFrom(undefined, null, NaN, Infinity, -Infinity, 1.5, '7');
+    const args = fc.array(fc.oneof(fc.integer({ min: -400, max: 400 }), odd), { maxLength: 3 });
+    const name = fc.constantFrom('with', 'toSpliced', 'toReversed', 'slice');
+    fc.assert(
+      fc.property(name, args, (...call) => {
+        expect(outcomeOf(array, ...call)).toStrictEqual(outcomeOf(range(), ...call));
+      }),
+    );
+  });
+
+  it('may be sealed by the program', () => {
+    expect(Object.isFrozen(frozen(Object.seal(range())))).toBe(true);
+  });
+});
+
+it('a slice of an old state keeps its holes, and its subclass', () => {
+  const sparse = range();
+  Reflect.deleteProperty(sparse, 5);
+  expect(5 in freezeUntried(sparse).slice()).toBe(false);
+  class List extends Array<number> {}
+  expect(freezeUntried(List.from(range())).slice()).toBeInstanceOf(List);
+});
