@@ -1,11 +1,13 @@
 /** The one time limit for commands, timers and queries. */
+import { AsyncLocalStorage } from 'node:async_hooks';
 import inspector from 'node:inspector';
 import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import type { ContextOf } from '../../adapters/app/index.js';
+import type { AppError, ContextOf } from '../../adapters/app/index.js';
 import { defineApp, table } from '../../adapters/app/index.js';
 import { startApp } from '../../adapters/app/node.js';
+import { RunLimit } from '../../adapters/app/run/run-limit.js';
 import { AppCluster } from '../../adapters/testing/app-cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { newFolder } from './served.js';
@@ -137,6 +139,39 @@ it('stops a loop without db by force, and then advises a restart', async () => {
   expect(onError).toHaveBeenCalledOnce();
   const status = await fetch(`http://${listen}/status`);
   expect(await status.text()).toMatch(/stopped query loop by force.*restart a/);
+});
+
+it('runs the guarded queries of a slice under one watchdog', async () => {
+  const { cluster } = await started();
+  const watch = vi.spyOn(RunLimit.prototype, 'watch');
+  const users = ['ann', 'eve', 'joe'];
+  const titles = users.map((user) => seen(cluster.node('b').as(user).query.title()));
+  await cluster.pass(1000);
+  expect(titles).toEqual([['title'], ['title'], ['title']]);
+  expect(watch.mock.calls.filter(([name]) => name === 'a query')).toHaveLength(1);
+});
+
+it('stops only the guard that loops, and keeps the async contexts of a slice apart', async () => {
+  const storage = new AsyncLocalStorage<string>();
+  const entering = query.use(({ user }) => {
+    if (user !== 'guest') storage.enterWith(user);
+    if (user === 'bob') for (;;) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50);
+  });
+  const [listen = ''] = await freeAddresses(1);
+  const node = startApp(app({ entered: entering(() => storage.getStore() ?? 'none') }), {
+    listen,
+    folder: newFolder(),
+    maxRunMs: 500,
+    onError: vi.fn(),
+    onWarning: vi.fn(),
+  });
+  onTestFinished(node.stop);
+  const values = ['ann', 'guest', 'bob', 'guest', 'eve'].map((user) =>
+    firstValueFrom(node.as(user).query.entered()).catch(
+      (error: unknown) => (error as AppError).code,
+    ),
+  );
+  expect(await Promise.all(values)).toEqual(['ann', 'none', 'rxraft/aborted', 'none', 'eve']);
 });
 
 it.each([0, -1, NaN, '10', null])('refuses a maxRunMs of %o', (value) => {

@@ -9,7 +9,6 @@ import { sliceMs, Slices } from '../../clock/slices.js';
 import { isBookkeeping, ownKeys } from '../data/layout.js';
 import { removesMark } from '../data/chain.js';
 import { AppError, codes } from '../wire/errors.js';
-import { partsOf } from '../model/guards.js';
 import { procedureOf } from '../model/procedures.js';
 import type { RanTooLong } from '../run/run-limit.js';
 import type { Caller } from '../model/users.js';
@@ -193,13 +192,7 @@ export class Queries implements RoundHost {
 
   private runSlice(round: Round, slice: TimeSlice): void {
     const { runtime, scheduler } = this;
-    let cost = 0;
-    const isOver = (added: number): boolean => (cost += added) > maxSliceCost || slice.isOver;
-    do {
-      const [first] = round.pending();
-      if (first === undefined) break;
-      this.runInOneContext(round, this.contextOf(first[0]), isOver);
-    } while (!isOver(0));
+    this.runQueries(round, slice);
     const { spentMs } = slice;
     const overrunMs = Math.min(spentMs - sliceMs, queryTimes.maxYieldMs);
     // Cheap slices must not prolong a pause, or the costly queues would get no turn.
@@ -208,34 +201,24 @@ export class Queries implements RoundHost {
     if (spentMs >= queryTimes.blockingMs) this.blockedUntil = scheduler.now();
   }
 
-  /** Runs the next queries that may have this async context. `isOver` gets the cost of each. */
-  private runInOneContext(round: Round, context: unknown, isOver: (cost: number) => boolean): void {
+  /** The queries of a slice share one watchdog. `RunLimit.run` gives each its own async context. */
+  private runQueries(round: Round, slice: TimeSlice): void {
+    let cost = 0;
     let current: Batch | undefined;
     let tooLong: RanTooLong | null = null;
     const stop = this.runtime.runLimit.watch('a query', () => {
       for (const [query, run] of round.pending()) {
-        if (this.contextOf(query) !== context) return;
         if (run.batch !== current) current?.onRun(null);
         current = run.batch;
         const before = run.cost;
         tooLong = round.advance(query, run);
-        if (tooLong !== null || isOver(1 + run.cost - before)) return;
+        cost += 1 + run.cost - before;
+        if (tooLong !== null || cost > maxSliceCost || slice.isOver) return;
       }
     });
     current?.onRun(null);
     tooLong ??= stop;
     if (tooLong !== null) round.onTooLong(tooLong);
-  }
-
-  /**
-   * A guard may call `enterWith` for its body, so that query gets an async context of its own. Each
-   * context needs its own watchdog, which would cost a shared query more than its guards do.
-   */
-  private contextOf(query: LiveQuery): LiveQuery | 'shared' | 'unguarded' {
-    const procedure = procedureOf(this.runtime.app, query.name);
-    const parts = procedure && partsOf(procedure.run);
-    if (parts === undefined || parts.guards.length === 0) return 'unguarded';
-    return parts.isShared ? 'shared' : query;
   }
 
   private finishSlice(queue: Queue, round: Round): void {
