@@ -23,12 +23,12 @@ describe.each([freeze, freezeState, freezeUntried])('an array of %o', (frozen) =
     expect(() => large.push(1)).toThrow(TypeError);
   });
 
-  it('gives the results and errors of a plain array', () => {
+  it('gives the results and errors of a plain array', async () => {
     const array = frozen(range());
     const odd = fc.constantFrom(undefined, null, NaN, Infinity, -Infinity, 1.5, '7');
     const args = fc.array(fc.oneof(fc.integer({ min: -400, max: 400 }), odd), { maxLength: 3 });
     const name = fc.constantFrom('with', 'toSpliced', 'toReversed', 'slice');
-    fc.assert(
+    await fc.assert(
       fc.property(name, args, (...call) => {
         expect(outcomeOf(array, ...call)).toStrictEqual(outcomeOf(range(), ...call));
       }),
