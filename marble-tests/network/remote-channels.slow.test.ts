@@ -19,6 +19,7 @@ import { PieceReader, piecesOf } from '../../adapters/network/channel/text-frame
 import { networkAcceptance } from '../../adapters/testing/network-acceptance.js';
 import type { NetworkAction, NetworkInput } from '../../lib/index.js';
 import { clusterOf, entriesOf } from '../../lib/index.js';
+import { advance } from '../stepped-time.js';
 import { VirtualRelay } from './virtual-relay.js';
 
 const common = { cluster: 'ours', commands: byteCodec, snapshots: byteCodec };
@@ -166,6 +167,20 @@ describe('a connection', () => {
     await relay.pass(50);
     expect(b.inputs).toHaveLength(1);
   });
+});
+
+it('short calls on a fast link go directly again when the peer has answered a part', async () => {
+  const { relay, a, b } = await twoOn(new VirtualRelay(0));
+  for (let count = 0; count < 100; count += 1) {
+    a.send();
+    advance(relay.time, 1);
+  }
+  // A call that waits in the queue also sends a heartbeat.
+  const lengths = b.inputs.map((input) =>
+    input.type === 'received' && 'entries' in input.message ? input.message.entries.length : null,
+  );
+  expect(lengths.filter((length) => length === 1)).toHaveLength(100);
+  expect(lengths.filter((length) => length === 0)).toHaveLength(3);
 });
 
 it('a snapshot on a slow link lets messages pass, and survives a restart of the relay', async () => {

@@ -112,7 +112,7 @@ class PeerQueue {
     return this.waiting.find(({ call }) => call !== undefined)?.call;
   }
 
-  /** Counts a frame that need not wait: those may use about half of the measured speed. */
+  /** Counts a frame that need not wait. Unconfirmed, those may use half of the measured speed. */
   letsPass(size: number): boolean {
     const now = this.settings.scheduler.now();
     if (Math.abs(now - this.passed.since) > 2 * targetDelayMs)
@@ -149,6 +149,8 @@ class PeerQueue {
       complete: () => {
         this.waiting.splice(0, frames.length);
         this.bytes -= bytes;
+        // The peer has also read the frames that passed earlier, so they no longer fill the link.
+        this.passed.bytes = 0;
         if (this.waiting.length > 0) this.transferNext();
       },
     });
