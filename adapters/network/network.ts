@@ -1,17 +1,6 @@
 /** The parts that the networks over WebSockets and over channels share. */
 import type { OperatorFunction } from 'rxjs';
-import {
-  Observable,
-  Subject,
-  endWith,
-  exhaustMap,
-  filter,
-  groupBy,
-  merge,
-  mergeMap,
-  takeUntil,
-  tap,
-} from 'rxjs';
+import { Observable, Subject, defer, endWith, filter, merge, mergeMap, takeUntil, tap } from 'rxjs';
 import type { NetworkAction } from '../../lib/action.js';
 import { validateNodeId } from '../../lib/cluster-config.js';
 import type { RaftConfig } from '../../lib/config.js';
@@ -310,14 +299,18 @@ export function transfers<C, S>(
   install$: Observable<InstallSnapshot<C, S>>,
   transfer: (install: InstallSnapshot<C, S>) => Observable<never>,
 ): Observable<SnapshotSent> {
-  return install$.pipe(
-    groupBy(({ to }) => to),
-    mergeMap((group$) =>
-      group$.pipe(
-        exhaustMap((install) =>
-          transfer(install).pipe(endWith({ type: 'snapshotSent' as const, to: install.to })),
-        ),
-      ),
-    ),
-  );
+  return defer(() => {
+    const busy = new Set<NodeId>();
+    return install$.pipe(
+      filter(({ to }) => !busy.has(to)),
+      mergeMap((install) => {
+        const { to } = install;
+        busy.add(to);
+        return transfer(install).pipe(
+          endWith({ type: 'snapshotSent' as const, to }),
+          tap({ complete: () => busy.delete(to) }),
+        );
+      }),
+    );
+  });
 }

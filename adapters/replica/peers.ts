@@ -2,7 +2,7 @@
  * Asks other nodes, outside of the Raft protocol. Operators take these promises as Observables, so
  * the answers also arrive in a marble diagram.
  */
-import { catchError, defaultIfEmpty, defer, finalize, forkJoin, map, of, switchMap } from 'rxjs';
+import { catchError, concat, defer, finalize, map, of, switchMap, toArray } from 'rxjs';
 import { uniqueNodes } from '../../lib/cluster-config.js';
 import type { NodeId } from '../../lib/position.js';
 import { observablePromise, promiseOf } from '../clock/virtual-time.js';
@@ -28,8 +28,9 @@ export function statusOf(id: NodeId, connect: Connect): Promise<NodeStatus | nul
 
 export function askMembers({ id, config }: ReplicaStatus, connect: Connect): Promise<Members> {
   const others = uniqueNodes(config).filter((each) => each !== id);
-  const members$ = forkJoin(others.map((each) => statusOf(each, connect))).pipe(
-    defaultIfEmpty([]),
+  // `statusOf` asks at once, so the requests run in parallel.
+  const members$ = concat(...others.map((each) => statusOf(each, connect))).pipe(
+    toArray(),
     map((statuses) => new Map(others.map((each, at) => [each, statuses[at] ?? null]))),
   );
   return observablePromise(members$);

@@ -8,7 +8,6 @@
 import type { Observable, ObservableInput } from 'rxjs';
 import {
   catchError,
-  debounceTime,
   defer,
   first,
   ignoreElements,
@@ -46,7 +45,7 @@ export function manageMembers(
   );
   // A newcomer may run another reducer, so the members compare their states after each change.
   const checks$ = tracker.config$.pipe(
-    debounceTime(2 * tickMs, scheduler),
+    switchMap(() => timer(2 * tickMs, scheduler)),
     switchMap(() => node.log.dispatch({ check: true }).catch(() => undefined)),
   );
   return tracker.whileLeader(merge(steps$, checks$)).pipe(ignoreElements());

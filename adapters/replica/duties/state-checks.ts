@@ -12,9 +12,9 @@ import {
   exhaustMap,
   filter,
   ignoreElements,
-  last,
   map,
   merge,
+  reduce,
   switchMap,
   take,
   takeWhile,
@@ -67,7 +67,7 @@ function checksumAt(
   const checksums = machine.checksums();
   const fingerprint = machine.fingerprint() ?? undefined;
   return pausableSteps(after(fingerprint, checksums), isSnapshotAwaited$, scheduler).pipe(
-    last(null, null),
+    reduce<number | null, number | null>((_, checksum) => checksum, null),
     map((checksum) =>
       checksum === null
         ? null
