@@ -123,7 +123,9 @@ class Walk {
     const fault = this.validates ? validateRestorable(value, items) : null;
     if (fault !== null) throw new TypeError(`${refusalText}${fault} (at ${pathAlong(this.chain)})`);
     if (items !== undefined) {
-      this.visitItems(items, Array.isArray(previous) ? previous : none);
+      const olds: readonly unknown[] = Array.isArray(previous) ? previous : none;
+      // A frozen array is slow to read. A much longer one may be sparse, and too long to copy.
+      this.visitItems(items, olds.length < 2 * items.length ? [...olds] : olds);
       addFastCopies(value, items.length);
     } else if (isRecord(value)) {
       this.visitFields(value, previous);
@@ -187,11 +189,10 @@ class Walk {
     let shift = 0;
     let searches = 0;
     if (!isInner) this.work += items.length >> 3;
-    for (let at = 0; at < items.length; at += 1) {
+    for (let at = 0; (at = nextChange(items, olds, at, shift)) < items.length; at += 1) {
       const item = items[at];
       const old = at + shift < olds.length ? olds[at + shift] : undefined;
-      // `===` would load each item from memory, to check for NaN.
-      if (Object.is(item, old) || !isObject(item)) continue;
+      if (!isObject(item)) continue;
       const isNext = at + shift + 1 < olds.length && olds[at + shift + 1] === item;
       const found = isNext ? at + shift + 1 : searches++ < maxSearches ? olds.indexOf(item) : -1;
       if (found >= 0) shift = found - at;
@@ -199,6 +200,20 @@ class Walk {
       else this.visit(item, old);
     }
   }
+}
+
+/** The first place from `from` on whose item is not the old one. */
+function nextChange(
+  items: readonly unknown[],
+  olds: readonly unknown[],
+  from: number,
+  shift: number,
+): number {
+  const end = Math.min(items.length, olds.length - shift);
+  let at = from;
+  // `===` would load each item from memory, to check for NaN.
+  while (at < end && Object.is(items[at], olds[at + shift])) at += 1;
+  return at;
 }
 
 /** Freezes one level. Returns false if the value is not a plain container, or already frozen. */
