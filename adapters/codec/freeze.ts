@@ -189,7 +189,8 @@ class Walk {
     let shift = 0;
     let searches = 0;
     if (!isInner) this.work += items.length >> 3;
-    for (let at = 0; (at = nextChange(items, olds, at, shift)) < items.length; at += 1) {
+    for (let at = 0; at < items.length; at += 1) {
+      at = nextChange(items, olds, at, shift);
       const item = items[at];
       const old = at + shift < olds.length ? olds[at + shift] : undefined;
       if (!isObject(item)) continue;
