@@ -2,7 +2,6 @@
 import type { Socket } from 'node:net';
 import type { SchedulerLike, Subscription } from 'rxjs';
 import type { WebSocket } from 'ws';
-import type { FrameText } from '../network/channel/text-frames.js';
 import { decodeText, encodeText, relaySender } from '../network/channel/text-frames.js';
 import { closeCode, pulse } from '../network/websocket/connection.js';
 import type { RelayClient, RelayEvent, RelayRefusalReason } from './events.js';
@@ -12,7 +11,6 @@ import { frameOverhead } from './options.js';
 import type { Buffers } from './outbox.js';
 import { Outbox } from './outbox.js';
 import type { Pace, Sender } from './pace.js';
-import { Route } from './routing.js';
 
 export interface Room {
   readonly connections: Set<Connection>;
@@ -27,15 +25,13 @@ export interface Shared {
   readonly report: (event: RelayEvent) => void;
 }
 
-/** Longer frames go to all clients without decoding. Each hello and announcement is shorter. */
-const maxDecodedBytes = 8 << 10;
-
-/** A ping of a channel has about 25 bytes. Longer frames are not answered. */
+/** A ping of a channel has about 25 bytes. Longer frames are not decoded. */
 const maxPingBytes = 80;
 
 /** The answer to the ping of a channel, or null. It tells a lone page that the relay is there. */
-function pongTo(data: Buffer, text: FrameText | null): string | null {
-  if (text?.kind !== 'ping' || data.length > maxPingBytes) return null;
+function pongTo(data: Buffer): string | null {
+  const text = data.length <= maxPingBytes ? decodeText(data) : null;
+  if (text?.kind !== 'ping') return null;
   const pong = encodeText({ sender: relaySender, kind: 'pong', fields: [text.sender] });
   // A WebSocketSubject parses each frame as JSON.
   return data.toString().startsWith('"') ? JSON.stringify(pong) : pong;
@@ -43,7 +39,6 @@ function pongTo(data: Buffer, text: FrameText | null): string | null {
 
 export class Connection implements Sender {
   private readonly outbox: Outbox;
-  private readonly route: Route;
   private readonly pings: Subscription;
   private isEnded = false;
   private hasReportedPause = false;
@@ -57,7 +52,6 @@ export class Connection implements Sender {
     private readonly shared: Shared,
   ) {
     const { limits, scheduler, buffers } = shared;
-    this.route = new Route(scheduler);
     this.outbox = new Outbox(socket, buffers, (limit) => {
       socket.close(closeCode.tooSlow, causeOf(limit, limits));
       this.refuse(limit);
@@ -100,12 +94,8 @@ export class Connection implements Sender {
   private onFrame(data: Buffer, isBinary: boolean): void {
     if (this.isEnded) return;
     const { connections } = this.room;
-    const text = data.length <= maxDecodedBytes ? decodeText(data) : null;
-    const receivers = this.route.receiversOf(text);
-    for (const to of connections) {
-      if (to !== this && to.route.isAmong(receivers)) to.outbox.send(data, isBinary);
-    }
-    const pong = pongTo(data, text);
+    for (const to of connections) if (to !== this) to.outbox.send(data, isBinary);
+    const pong = pongTo(data);
     if (pong !== null) this.outbox.send(Buffer.from(pong), isBinary);
     this.charge((data.length + frameOverhead) * connections.size);
   }

@@ -24,10 +24,8 @@ export type { Admission, RelayLimits, RelayOptions } from './options.js';
 
 /**
  * Each subscription is one relay. It passes each frame on to the other clients of the sender's
- * room, in order, and stores nothing. It may skip a node for which a channel's frame is not meant,
- * and answers the ping of a channel itself. It emits the events `listening`, `connected`,
- * `refused`, `paused` and `closed`, and never completes.
- *
+ * room, in order, and stores nothing. It also answers the ping of a channel itself. It emits the
+ * events `listening`, `connected`, `refused`, `paused` and `closed`, and never completes.
  * Unsubscribing closes all connections, and leaves your `server` open. It errors with a ListenError
  * if it can't listen, and with a ConfigError if the paths on `server` collide. Throws a ConfigError
  * for an invalid option.

@@ -1,6 +1,6 @@
 /** The limits and times of a room. */
 
-/** A member may receive all frames, so the traffic can grow with the square of this number. */
+/** Each member receives all frames, so the relay's traffic grows with the square of this number. */
 export const maxMembers = 32;
 
 export const maxVoters = 5;
