@@ -4,30 +4,33 @@
  */
 const minItems = 256;
 
-type Method = (this: readonly unknown[], ...args: unknown[]) => unknown;
-
-const { slice } = Array.prototype;
+type List = readonly unknown[];
+type Name = 'with' | 'toSpliced' | 'toReversed' | 'slice';
 
 const methods: PropertyDescriptorMap = {
   with: /* @__PURE__ */ onSpread('with'),
   toSpliced: /* @__PURE__ */ onSpread('toSpliced'),
   toReversed: /* @__PURE__ */ onSpread('toReversed'),
-  slice: {
-    value(this: readonly unknown[], start = 0, end = this.length): unknown {
-      const count = end - start + (Number(end < 0) - Number(start < 0)) * this.length;
-      const items = count > this.length >> 5 ? [...this] : null;
-      // Unlike a spread, `slice` keeps holes.
-      return slice.call(items?.includes(undefined) === false ? items : this, start, end);
-    },
-  },
+  slice: /* @__PURE__ */ onSpread('slice'),
 };
 
-function onSpread(name: 'with' | 'toSpliced' | 'toReversed'): { value: Method } {
-  return {
-    value(...args) {
-      return (Array.prototype[name] as Method).apply([...this], args);
-    },
-  };
+function onSpread(name: Name): PropertyDescriptor {
+  const native = Reflect.get(Array.prototype, name) as () => unknown;
+  function method(this: List, ...args: unknown[]): unknown {
+    // A draft of immer is extensible, and makes a draft of each item that is read.
+    const gains = !Object.isExtensible(this) && (name !== 'slice' || isLongSlice(this, args));
+    const items = gains ? [...this] : this;
+    // Unlike a spread, `slice` keeps holes.
+    const mayHaveHoles = gains && name === 'slice' && items.includes(undefined);
+    return Reflect.apply(native, mayHaveHoles ? this : items, args);
+  }
+  // A Proxy may wrap the value of a getter, but not that of a frozen field.
+  return { get: () => method };
+}
+
+function isLongSlice({ length }: List, [start = 0, end = length]: unknown[]): boolean {
+  const placeOf = (at: number): number => (at < 0 ? length + at : Math.min(at, length));
+  return placeOf(end as number) - placeOf(start as number) > length >> 3;
 }
 
 /** Call it before the array is frozen. The methods are not enumerable. */

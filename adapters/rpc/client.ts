@@ -255,7 +255,8 @@ export class RpcClient<Request, Answer extends Typed> {
     }
     const lost = new ConnectionLost(connection.address, cause, connection.requests.cancel(call.id));
     const answer = finalAnswer(this.protocol, call, lostOutcome(lost));
-    this.leave(connection);
+    // The node may hang, and a renewal must not wait for the other writes there.
+    this.leave(connection, false);
     if (answer === null) this.giveUp(call, lost.message);
     else this.settle(call, answer);
   }
@@ -329,14 +330,14 @@ export class RpcClient<Request, Answer extends Typed> {
   }
 
   /** Sends further requests to the next node. The connection closes after its last answer. */
-  private leave(connection: SocketConnection<Request, Answer>): void {
+  private leave(connection: SocketConnection<Request, Answer>, awaitsWrites = true): void {
     if (this.current !== connection) return;
     this.current = null;
     this.urlIndex = (this.urlIndex + 1) % this.urls.length;
     this.search.unsubscribe();
     this.searchDelayMs = 0;
     this.draining.add(connection);
-    if (!this.isClosed) this.awaitWritesAt(connection);
+    if (awaitsWrites && !this.isClosed) this.awaitWritesAt(connection);
   }
 
   private dial(url: string): SocketConnection<Request, Answer> {

@@ -32,6 +32,8 @@ import { isPromise } from '../codec/realms.js';
 import {
   CommandFailed,
   CommandTooLarge,
+  NotLeader,
+  Refused,
   RequestError,
   OutcomeUnknown,
   Overloaded,
@@ -41,6 +43,7 @@ import { Unrepeatable } from '../state-machine/checks/unrepeatable.js';
 import type { Identity } from './identity.js';
 import type { Connection } from './connection.js';
 import type { Failure, Protocol, Typed } from './protocol.js';
+import { overloadIn } from './protocol.js';
 import { finalAnswer, lostOutcome } from './retry.js';
 
 export interface ForwardingOptions<Request, Answer extends Typed> {
@@ -115,15 +118,16 @@ class WaitingRequest<Request, Answer extends Typed> implements Receiver<Answer> 
     readonly who: Identity | undefined,
     readonly deadline: number,
     /** Its place among the ordered requests, from 1 on. 0: it is not one of them. */
-    readonly number: number,
+    public number: number,
   ) {}
 
-  resolve(attempt: Attempt<Answer>): void {
-    this.forwarder.onAttemptEnded(this, attempt);
+  /** `concernsAll`: the cause is the leader or the connection, and not this request. */
+  resolve(attempt: Attempt<Answer>, concernsAll = attempt === 'retry'): void {
+    this.forwarder.onAttemptEnded(this, attempt, concernsAll);
   }
 
   reject(error: unknown): void {
-    this.resolve(attemptFailure(error));
+    this.resolve(attemptFailure(error), error instanceof NotLeader || error instanceof Refused);
   }
 }
 
@@ -148,12 +152,12 @@ class Forwarded<Request, Answer extends Typed> implements Receiver<Answer | Fail
   }
 
   resolve(answer: Answer | Failure): void {
-    this.waiting.resolve(answer);
+    this.waiting.resolve(answer, answer.type === 'refused' && overloadIn(answer) === null);
   }
 
   reject(error: unknown): void {
     const text = `lost the connection to the leader ${this.leader}: ${errorMessage(error)}`;
-    this.resolve(lostOutcome(error, text));
+    this.waiting.resolve(lostOutcome(error, text), true);
   }
 }
 
@@ -166,7 +170,7 @@ export function forwarding<Request, Answer extends Typed>(
 /** How long a deposed leader may still answer old requests. */
 const lastAnswersMs = 200;
 
-/** After this time, held commands no longer wait for those under way: a node has failed then. */
+/** After this time without an answer, held commands no longer wait for those under way. */
 const maxHoldMs = 1000;
 
 class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, Answer> {
@@ -222,11 +226,17 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
   }
 
   /** Answers the request, or repeats it. */
-  onAttemptEnded(waiting: WaitingRequest<Request, Answer>, attempt: Attempt<Answer>): void {
+  onAttemptEnded(
+    waiting: WaitingRequest<Request, Answer>,
+    attempt: Attempt<Answer>,
+    concernsAll: boolean,
+  ): void {
     const answer =
       attempt === 'retry' ? null : finalAnswer(this.options.protocol, waiting, attempt);
     if (answer !== null) return this.end(waiting, answer);
-    if (waiting.number > 0) this.underWay -= 1;
+    this.countEnd(waiting);
+    // It may fail until its deadline, and would hold back the commands of all callers.
+    if (!concernsAll && this.leader === this.target) waiting.number = 0;
     this.attemptLater(waiting);
   }
 
@@ -238,8 +248,14 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
 
   /** Ends an attempt with the last answer. */
   private end(waiting: WaitingRequest<Request, Answer>, answer: Answer | Failure): void {
-    if (waiting.number > 0) this.underWay -= 1;
+    this.countEnd(waiting);
     waiting.onAnswer(answer);
+  }
+
+  private countEnd({ number }: WaitingRequest<Request, Answer>): void {
+    if (number === 0) return;
+    this.underWay -= 1;
+    if (this.held.size > 0) this.heldSince = this.scheduler.now();
   }
 
   /** A forwarded request that this node must refuse is ordered by its sender. */

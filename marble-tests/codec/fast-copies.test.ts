@@ -1,7 +1,7 @@
 /** A large array of a state has its own methods for copies. Programs see no difference. */
 import { isDeepStrictEqual } from 'node:util';
 import * as fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { freeze, freezeState, freezeUntried } from '../../adapters/codec/freeze.js';
 
 const range = (length = 300) => Array.from({ length }, (_, at) => at);
@@ -33,6 +33,22 @@ describe.each([freeze, freezeState, freezeUntried])('an array of %o', (frozen) =
         expect(outcomeOf(array, ...call)).toStrictEqual(outcomeOf(range(), ...call));
       }),
     );
+  });
+
+  it('may be behind a Proxy that binds its methods', () => {
+    const get = (target: object, key: PropertyKey): unknown => {
+      const value: unknown = Reflect.get(target, key);
+      return typeof value === 'function' ? value.bind(target) : value;
+    };
+    expect(new Proxy<number[]>(frozen(range()), { get }).slice(1)).toEqual(range().slice(1));
+  });
+
+  it('lets a draft read only the items of its slice', () => {
+    const array = frozen(range(1000));
+    const get = vi.fn((_: unknown, key: PropertyKey): unknown => Reflect.get(array, key));
+    const draft = new Proxy<number[]>([], { get, has: (_, key) => key in array });
+    expect(draft.slice(0, 100)).toEqual(range(100));
+    expect(get.mock.calls.length).toBeLessThan(110);
   });
 
   it('may be sealed by the program', () => {

@@ -79,3 +79,28 @@ describe.each([2, 3])('with the seed %i', (seed) => {
     expect(new Set(outcomes.filter((outcome) => outcome !== null))).toEqual(new Set(['done']));
   });
 });
+
+it.each([1, 2, 3])('a lease outlasts writes that time out at a frozen leader: %i', async (seed) => {
+  const system = new System(seed);
+  const cluster = new StoreCluster(system, 3);
+  try {
+    for (const member of cluster.members) cluster.start(member);
+    const leader = await cluster.elected();
+    const addresses = [leader, ...cluster.others(leader)].map(({ address }) => address);
+    const errors: unknown[] = [];
+    system.after(system.operator, 500, () => {
+      const store = keyValueClient(addresses, { webSocket: WebSocket, timeoutMs: 1000 });
+      for (const ttlMs of [2000, 2500, 3000, 4000]) {
+        store.lease$({ ttlMs }).subscribe({ error: (error: unknown) => errors.push(error) });
+      }
+      setInterval(() => void store.put('k', 'v').catch(() => null), 20);
+    });
+    await cluster.wait(1500 + seed * 137);
+    cluster.freeze(leader);
+    await cluster.wait(5000);
+    expect(errors).toEqual([]);
+  } finally {
+    await cluster.sockets.finish();
+    system.restore();
+  }
+});

@@ -177,6 +177,17 @@ describe('the leader', () => {
     expect(leader.asked).toBe(1);
   });
 
+  it.each([new OutcomeUnknown('the answer is not kept'), new NotApplied('of this command')])(
+    'holds no write behind one that fails for its own sake: %s',
+    async (failure) => {
+      leader.failures = [failure];
+      void ask({ type: 'dispatch', requestId: 'repeated', command: value });
+      await vi.advanceTimersByTimeAsync(1);
+      const [answer, elapsedMs] = await answered(put);
+      expect([answer, elapsedMs, leader.asked]).toEqual([done, 0, 2]);
+    },
+  );
+
   it('refuses after the time limit, and names the missing majority', async () => {
     leader.failures = Array.from({ length: 1000 }, () => new Refused('notReady'));
     const [answer, elapsedMs] = await answered(get);

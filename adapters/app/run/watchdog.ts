@@ -1,6 +1,8 @@
 /** Stops code of the app that does not return. */
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { createContext, Script } from 'node:vm';
 import { clearSource } from 'msgpackr';
+import { ConfigError } from '../../../lib/config.js';
 import type { Watchdog } from './run-limit.js';
 
 /**
@@ -20,7 +22,7 @@ const microtaskSource = `{
 
 /**
  * The timeout of a script also covers the functions that it calls. Node starts a thread for each
- * run that has a timeout.
+ * run that has a timeout. Throws a ConfigError.
  */
 export function watchdogOf(): Watchdog {
   const script = new Script('work()');
@@ -41,7 +43,19 @@ export function watchdogOf(): Watchdog {
       globals.work = null;
     }
   };
-  return Object.assign(watchdog, { isolate: microtaskRunner() });
+  const isolate = microtaskRunner();
+  requireIsolation(isolate);
+  return Object.assign(watchdog, { isolate });
+}
+
+function requireIsolation(isolate: NonNullable<Watchdog['isolate']>): void {
+  const storage = new AsyncLocalStorage<boolean>();
+  isolate(() => storage.enterWith(true));
+  const hasLeaked = storage.getStore();
+  storage.disable();
+  if (!hasLeaked) return;
+  const cause = "one user's async context would reach the code of the next user";
+  throw new ConfigError('runtime', `${cause}: run Node without --no-async-context-frame`);
 }
 
 /**
