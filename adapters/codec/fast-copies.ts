@@ -36,5 +36,9 @@ function isLongSlice({ length }: List, [start = 0, end = length]: unknown[]): bo
 /** Call it before the array is frozen. The methods are not enumerable. */
 export function addFastCopies(array: object, items: number): void {
   const isPlain = items >= minItems && Object.getPrototypeOf(array) === Array.prototype;
-  if (isPlain && Object.isExtensible(array)) Object.defineProperties(array, methods);
+  if (!isPlain || !Object.isExtensible(array)) return;
+  const first: unknown = Reflect.get(array, 0);
+  // V8 would freeze an array with fields that has only ever held numbers as a slow dictionary.
+  if (typeof first === 'number' && Reflect.set(array, 0, null)) Reflect.set(array, 0, first);
+  Object.defineProperties(array, methods);
 }
