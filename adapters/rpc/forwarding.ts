@@ -181,6 +181,8 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
   private readonly held = new Set<WaitingRequest<Request, Answer>>();
   private heldSince = 0;
   private lastNumber = 0;
+  /** Requests up to `upTo` get it too: at a new leader, they would overtake the refused one. */
+  private overload: { readonly answer: Answer | Failure; readonly upTo: number } | null = null;
   /** The attempts of ordered requests that have not ended, and the leader of the last one. */
   private underWay = 0;
   private target: NodeId | null = null;
@@ -249,6 +251,7 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
   /** Ends an attempt with the last answer. */
   private end(waiting: WaitingRequest<Request, Answer>, answer: Answer | Failure): void {
     this.countEnd(waiting);
+    if (waiting.number > 0 && overloadIn(answer)) this.overload = { answer, upTo: this.lastNumber };
     waiting.onAnswer(answer);
   }
 
@@ -295,6 +298,10 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
   private attempt(waiting: WaitingRequest<Request, Answer>): void {
     const { id, answerAsLeader } = this.options;
     if (waiting.number > 0) {
+      const { overload } = this;
+      if (overload && waiting.number <= overload.upTo && waiting.unknownOutcome === null) {
+        return waiting.onAnswer(overload.answer);
+      }
       this.underWay += 1;
       if (this.keepsOrder(waiting)) this.target = this.leader;
     }

@@ -266,6 +266,18 @@ describe('a follower', () => {
     expect([await write, await read, next.asked]).toEqual([done, done, [get, put]]);
   });
 
+  it('lets no held write overtake one that the former leader refuses as overloaded', async () => {
+    const overloaded: Answer = { type: 'refused', reason: 'overloaded', text: 'of b' };
+    const next = new FakePeer('c', []);
+    peers = { b: [new FakePeer('b', [done, overloaded])], c: [next] };
+    await answered(put);
+    const first = ask(put);
+    leader$.next('c');
+    const [second] = await answered(put);
+    expect([await first, second, next.asked]).toEqual([overloaded, overloaded, []]);
+    expect((await answered(put))[0]).toEqual(done);
+  });
+
   it('holds a refused write for a second at most while an earlier one hangs', async () => {
     peers['b'] = [new FakePeer('b', ['hang', notLeader])];
     void ask(put);
