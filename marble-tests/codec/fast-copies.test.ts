@@ -29,8 +29,8 @@ describe.each([freeze, freezeState, freezeUntried])('an array of %o', (frozen) =
     const args = fc.array(fc.oneof(fc.integer({ min: -400, max: 400 }), odd), { maxLength: 3 });
     const name = fc.constantFrom('with', 'toSpliced', 'toReversed', 'slice');
     await fc.assert(
-      fc.property(name, args, (...call) => {
-        expect(outcomeOf(array, ...call)).toStrictEqual(outcomeOf(range(), ...call));
+      fc.property(name, args, (method, given) => {
+        expect(outcomeOf(array, method, given)).toStrictEqual(outcomeOf(range(), method, given));
       }),
     );
   });
