@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { freeAddresses } from '../free-addresses.js';
 import { newFolder } from './served.js';
 
-async function start(...flags: string[]) {
+async function start(flags: string[] = [], NODE_OPTIONS = '') {
   const [listen] = await freeAddresses(1);
   const program = `
     import { z } from 'zod';
@@ -15,11 +15,17 @@ async function start(...flags: string[]) {
     await node.started;
     await node.stop();`;
   const args = [...flags, '--input-type=module', '--eval', program];
-  return spawnSync(process.execPath, args, { encoding: 'utf8' });
+  return spawnSync(process.execPath, args, {
+    encoding: 'utf8',
+    env: { ...process.env, NODE_OPTIONS },
+  });
 }
 
-it('refuses to start with --no-async-context-frame', async () => {
-  const { status, stderr } = await start('--no-async-context-frame');
+it.each([
+  [['--no-async-context-frame'], ''],
+  [[], '--no-async-context-frame'],
+])('refuses to start with the flags %o and NODE_OPTIONS=%s', async (flags, options) => {
+  const { status, stderr } = await start(flags, options);
   expect(status).toBe(1);
   expect(stderr).toMatch(/ConfigError.*without --no-async-context-frame/);
 });

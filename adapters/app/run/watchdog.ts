@@ -1,5 +1,4 @@
 /** Stops code of the app that does not return. */
-import { AsyncLocalStorage } from 'node:async_hooks';
 import { createContext, Script } from 'node:vm';
 import { clearSource } from 'msgpackr';
 import { ConfigError } from '../../../lib/config.js';
@@ -25,6 +24,7 @@ const microtaskSource = `{
  * run that has a timeout. Throws a ConfigError.
  */
 export function watchdogOf(): Watchdog {
+  requireContextFrames();
   const script = new Script('work()');
   const globals: { work: (() => void) | null } = { work: null };
   const context = createContext(globals);
@@ -43,17 +43,12 @@ export function watchdogOf(): Watchdog {
       globals.work = null;
     }
   };
-  const isolate = microtaskRunner();
-  requireIsolation(isolate);
-  return Object.assign(watchdog, { isolate });
+  return Object.assign(watchdog, { isolate: microtaskRunner() });
 }
 
-function requireIsolation(isolate: NonNullable<Watchdog['isolate']>): void {
-  const storage = new AsyncLocalStorage<boolean>();
-  isolate(() => storage.enterWith(true));
-  const hasLeaked = storage.getStore();
-  storage.disable();
-  if (!hasLeaked) return;
+function requireContextFrames(): void {
+  const flags = [...process.execArgv, process.env['NODE_OPTIONS']].join(' ');
+  if (!/--no[-_]async[-_]context[-_]frame/.test(flags)) return;
   const cause = "one user's async context would reach the code of the next user";
   throw new ConfigError('runtime', `${cause}: run Node without --no-async-context-frame`);
 }
