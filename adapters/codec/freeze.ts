@@ -2,7 +2,6 @@
  * Freezes states. A snapshot is encoded while commands are applied, so a change in place would get
  * into it on some nodes, and not on others. And a command that fails must leave no change behind.
  */
-import { addFastCopies } from './fast-copies.js';
 import { isCollection, isInnerNode, isLazy } from './immutable.js';
 import { isDate, isMap, isObject, isRecord, isSet } from './realms.js';
 import { aBuffer, noPrototype, pathAlong, validateRestorable } from './restorable.js';
@@ -126,7 +125,6 @@ class Walk {
       const olds: readonly unknown[] = Array.isArray(previous) ? previous : none;
       // A frozen array is slow to read. A much longer one may be sparse, and too long to copy.
       this.visitItems(items, olds.length < 2 * items.length ? [...olds] : olds);
-      addFastCopies(value, items.length);
     } else if (isRecord(value)) {
       this.visitFields(value, previous);
     } else if (isCollection(value)) {
@@ -222,8 +220,7 @@ export function freezeContainer(value: unknown): boolean {
   if (!isObject(value) || Object.isFrozen(value)) return false;
   if (isMap(value)) Object.defineProperties(value, { set: refused, ...refusedMethods });
   else if (isSet(value)) Object.defineProperties(value, { add: refused, ...refusedMethods });
-  else if (Array.isArray(value)) addFastCopies(value, value.length);
-  else if (!isRecord(value)) return false;
+  else if (!Array.isArray(value) && !isRecord(value)) return false;
   Object.freeze(value);
   return true;
 }

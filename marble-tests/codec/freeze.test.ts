@@ -272,3 +272,8 @@ it('finds no fault in values that a snapshot restores', () => {
   const values = [{}, [undefined, 1], new Map(), new Set(), new Date(0), Uint8Array.of(1), List()];
   expect(values.filter((each) => validateRestorable(each))).toEqual([]);
 });
+
+it.each([freeze, freezeState, freezeUntried])('%o adds no key to a large array', (frozen) => {
+  const range = () => Array.from({ length: 1000 }, (_, at) => at);
+  expect(Reflect.ownKeys(frozen(range()))).toEqual(Reflect.ownKeys(range()));
+});
