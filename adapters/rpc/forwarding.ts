@@ -3,13 +3,6 @@
  *
  * In the paper, a follower redirects the client (§8). This node forwards the request instead, over
  * one hop at most: a node that does not lead refuses forwarded requests.
- *
- * Commands keep their order when the leader changes:
- *
- *     commands        -a-b---c----
- *     old leader      -a-b--------
- *     its refusals    -----a---b--      c waits for a and b
- *     new leader      -----------(abc)
  */
 import type { Observable, SchedulerLike, Subscription } from 'rxjs';
 import {
@@ -45,6 +38,7 @@ import type { Connection } from './connection.js';
 import type { Failure, Protocol, Typed } from './protocol.js';
 import { overloadIn } from './protocol.js';
 import { finalAnswer, lostOutcome } from './retry.js';
+import { WriteOrder } from './write-order.js';
 
 export interface ForwardingOptions<Request, Answer extends Typed> {
   readonly id: NodeId;
@@ -170,22 +164,11 @@ export function forwarding<Request, Answer extends Typed>(
 /** How long a deposed leader may still answer old requests. */
 const lastAnswersMs = 200;
 
-/** After this time without an answer, held commands no longer wait for those under way. */
-const maxHoldMs = 1000;
-
 class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, Answer> {
   private leader: NodeId | null = null;
   /** The connection to the last leader that was not this node. */
   private current: LeaderConnection<Request, Answer> | null = null;
-  /** The ordered requests between two attempts. */
-  private readonly held = new Set<WaitingRequest<Request, Answer>>();
-  private heldSince = 0;
-  private lastNumber = 0;
-  /** Requests up to `upTo` get it too: at a new leader, they would overtake the refused one. */
-  private overload: { readonly answer: Answer | Failure; readonly upTo: number } | null = null;
-  /** The attempts of ordered requests that have not ended, and the leader of the last one. */
-  private underWay = 0;
-  private target: NodeId | null = null;
+  private readonly order: WriteOrder<WaitingRequest<Request, Answer>>;
   private readonly closed$ = new BehaviorSubject(false);
   private readonly leaderSubscription;
   private readonly timeoutMs: number;
@@ -196,6 +179,7 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
     this.timeoutMs = options.timeoutMs ?? 3000;
     this.retryDelayMs = options.retryDelayMs ?? 20;
     this.scheduler = options.scheduler ?? currentScheduler();
+    this.order = new WriteOrder(this.scheduler);
     this.leaderSubscription = options.leader$.subscribe((leader) => {
       this.leader = leader;
       if (leader !== null && this.current !== null && leader !== this.current.leaderId)
@@ -218,10 +202,9 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
     }
     if (answer === null) {
       const deadline = this.scheduler.now() + timeoutMs;
-      const number = timeoutMs > 0 && this.options.isOrdered(request) ? ++this.lastNumber : 0;
+      const number = timeoutMs > 0 && this.options.isOrdered(request) ? this.order.nextNumber() : 0;
       const waiting = new WaitingRequest(this, request, forwarded, onAnswer, who, deadline, number);
-      const isBehind = this.held.size > 0 || (this.underWay > 0 && this.target !== this.leader);
-      if (isBehind && this.keepsOrder(waiting)) this.attemptLater(waiting);
+      if (this.order.isBehind(this.leader) && this.keepsOrder(waiting)) this.attemptLater(waiting);
       else this.attempt(waiting);
     } else if (isPromise(answer)) void answer.then(onAnswer);
     else onAnswer(answer);
@@ -236,9 +219,9 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
     const answer =
       attempt === 'retry' ? null : finalAnswer(this.options.protocol, waiting, attempt);
     if (answer !== null) return this.end(waiting, answer);
-    this.countEnd(waiting);
+    if (waiting.number > 0) this.order.onAttemptEnded(null);
     // It may fail until its deadline, and would hold back the commands of all callers.
-    if (!concernsAll && this.leader === this.target) waiting.number = 0;
+    if (!concernsAll && this.leader === this.order.target) waiting.number = 0;
     this.attemptLater(waiting);
   }
 
@@ -250,15 +233,8 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
 
   /** Ends an attempt with the last answer. */
   private end(waiting: WaitingRequest<Request, Answer>, answer: Answer | Failure): void {
-    this.countEnd(waiting);
-    if (waiting.number > 0 && overloadIn(answer)) this.overload = { answer, upTo: this.lastNumber };
+    if (waiting.number > 0) this.order.onAttemptEnded(overloadIn(answer));
     waiting.onAnswer(answer);
-  }
-
-  private countEnd({ number }: WaitingRequest<Request, Answer>): void {
-    if (number === 0) return;
-    this.underWay -= 1;
-    if (this.held.size > 0) this.heldSince = this.scheduler.now();
   }
 
   /** A forwarded request that this node must refuse is ordered by its sender. */
@@ -267,43 +243,31 @@ class Forwarder<Request, Answer extends Typed> implements Forwarding<Request, An
   }
 
   private attemptLater(waiting: WaitingRequest<Request, Answer>): void {
-    const { held, scheduler } = this;
-    if (held.size === 0) this.heldSince = scheduler.now();
-    if (waiting.number > 0) held.add(waiting);
+    const { order } = this;
+    if (waiting.number > 0) order.hold(waiting);
     waiting.wait = this.nextAttempt$(waiting.deadline).subscribe((isDue) => {
-      if (isDue && this.keepsOrder(waiting)) {
-        const awaitsAnswers = this.underWay > 0 && scheduler.now() < this.heldSince + maxHoldMs;
-        return awaitsAnswers || this.leader === null ? this.attemptLater(waiting) : this.resume();
+      if (!isDue || !this.keepsOrder(waiting)) {
+        order.drop(waiting);
+        if (isDue) this.attempt(waiting);
+        else waiting.onAnswer(waiting.unknownOutcome ?? noLeader(this.options.id));
+      } else if (order.awaitsAnswers || this.leader === null) this.attemptLater(waiting);
+      else {
+        order.release((held, mustWait) => {
+          held.wait?.unsubscribe();
+          if (mustWait) this.attemptLater(held);
+          else this.attempt(held);
+        });
       }
-      held.delete(waiting);
-      if (isDue) this.attempt(waiting);
-      else waiting.onAnswer(waiting.unknownOutcome ?? noLeader(this.options.id));
     });
-  }
-
-  /** Attempts the held requests in their order, until one is refused. */
-  private resume(): void {
-    const { held } = this;
-    let isRefused = false;
-    for (const waiting of [...held].sort((a, b) => a.number - b.number)) {
-      if (!held.delete(waiting)) continue;
-      waiting.wait?.unsubscribe();
-      if (isRefused) this.attemptLater(waiting);
-      else this.attempt(waiting);
-      isRefused ||= held.has(waiting);
-    }
-    this.heldSince = this.scheduler.now();
   }
 
   private attempt(waiting: WaitingRequest<Request, Answer>): void {
     const { id, answerAsLeader } = this.options;
     if (waiting.number > 0) {
-      const { overload } = this;
-      if (overload && waiting.number <= overload.upTo && waiting.unknownOutcome === null) {
-        return waiting.onAnswer(overload.answer);
-      }
-      this.underWay += 1;
-      if (this.keepsOrder(waiting)) this.target = this.leader;
+      const overload = this.order.overloadFor(waiting);
+      if (overload !== null && waiting.unknownOutcome === null) return waiting.onAnswer(overload);
+      this.order.onAttempt();
+      if (this.keepsOrder(waiting)) this.order.target = this.leader;
     }
     if (this.leader === id) {
       try {

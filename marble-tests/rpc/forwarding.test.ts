@@ -188,6 +188,29 @@ describe('the leader', () => {
     },
   );
 
+  it('tries no held write behind one that it refuses again at once', async () => {
+    const tried: unknown[] = [];
+    const refusals = [new Refused('notReady'), new Refused('notReady')];
+    const own = forwarding<NodeRequest, NodeAnswer>({
+      id: 'a',
+      leader$,
+      protocol: nodeProtocol(),
+      isOrdered: () => true,
+      answerLocally: () => null,
+      answerAsLeader: (request, receiver) => {
+        tried.push(request);
+        const refusal = refusals.pop();
+        if (refusal) receiver.reject(refusal);
+        else receiver.resolve(done);
+      },
+      connect: () => Promise.reject(new Error('not needed')),
+    });
+    for (const request of [put, get]) own.answer(request, false, () => undefined);
+    await vi.advanceTimersByTimeAsync(100);
+    own.close();
+    expect(tried).toEqual([put, put, put, get]);
+  });
+
   it('refuses after the time limit, and names the missing majority', async () => {
     leader.failures = Array.from({ length: 1000 }, () => new Refused('notReady'));
     const [answer, elapsedMs] = await answered(get);
@@ -276,6 +299,19 @@ describe('a follower', () => {
     const [second] = await answered(put);
     expect([await first, second, next.asked]).toEqual([overloaded, overloaded, []]);
     expect((await answered(put))[0]).toEqual(done);
+  });
+
+  it('holds a refused write for longer while earlier ones are answered', async () => {
+    const peer = new FakePeer('b', []);
+    const delaysMs = [800, 1600];
+    vi.spyOn(peer, 'ask')
+      .mockImplementation(() => new Promise((end) => setTimeout(end, delaysMs.shift(), done)))
+      .mockResolvedValueOnce(notLeader);
+    peers['b'] = [peer];
+    const refused = answered(put);
+    void ask(put);
+    void ask(put);
+    expect(Math.round((await refused)[1] / 100)).toBe(16);
   });
 
   it('holds a refused write for a second at most while an earlier one hangs', async () => {
