@@ -78,7 +78,7 @@ type Id = (typeof ids)[number];
 
 const often = { interval: 5, timeout: 60_000 };
 const failure = { name: 'CommandFailed' };
-const timing = { electionTimeoutMs: { minimum: 200, jitter: 100 }, heartbeatMs: 20 };
+const timing = { electionTimeoutMs: { minimum: 1000, jitter: 500 }, heartbeatMs: 100 };
 
 type NetworkName = 'websocketNetwork' | 'channelNetwork' | 'memoryNetwork';
 
