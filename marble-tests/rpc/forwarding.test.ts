@@ -301,7 +301,7 @@ describe('a follower', () => {
     expect((await answered(put))[0]).toEqual(done);
   });
 
-  it('holds a refused write for longer while earlier ones are answered', async () => {
+  it('holds a refused write for longer while others are answered', async () => {
     const peer = new FakePeer('b', []);
     const delaysMs = [800, 1600];
     vi.spyOn(peer, 'ask')
