@@ -2,10 +2,9 @@
  * Joins the modules that the compiler has written. The package ships these bundles and the
  * declarations, but not the single modules.
  *
- * The bundles are as deep in `dist` as `adapters/cli`, so the command finds its files by the same
- * relative paths. Nothing is minified, so that stack traces keep their names.
+ * The command names its files by paths that are relative to its place in `dist`. Nothing is minified, so that stack traces keep their names.
  */
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import ts from 'typescript';
 import { build } from 'vite';
@@ -38,7 +37,7 @@ const targets = Object.values(exports).filter(({ types }) => types !== undefined
 
 // One build has all import paths, and the commands that load a user's code. So each class and each
 // variable exists once in a process. It contains no other package.
-const input = { program: 'dist/adapters/cli/program.js' };
+const input = { program: 'dist/adapters/tools/cli/program.js' };
 for (const { types, default: file } of targets) {
   input[basename(file, '.js')] = types.replace(/d\.ts$/, 'js');
 }
@@ -49,7 +48,7 @@ await bundle('dist/bundles/library', input, { ssr: { external: true }, platform:
 // then start in a third of the time.
 await bundle(
   'dist/bundles/client',
-  { program: 'dist/adapters/cli/client-program.js' },
+  { program: 'dist/adapters/tools/cli/client-program.js' },
   {
     // Without the condition `node`, RxJS is ES modules, of which only the used ones stay.
     ssr: { noExternal: true, resolve: { conditions: ['es2015', 'module'] } },
@@ -57,6 +56,9 @@ await bundle(
     license: { fileName: 'LICENSES.md' },
   },
 );
+
+// The manual names this path, for process managers.
+cpSync('dist/adapters/tools/cli/main.js', 'dist/adapters/cli/main.js');
 
 // Only the declarations that an import path reaches stay.
 const reached = new Set(targets.map(({ types }) => join(types)));

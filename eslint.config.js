@@ -74,7 +74,7 @@ const folders = [
   ['codec', 'views'],
 ];
 
-/** The folders of `adapters/app/`, from the top to the bottom. Its loose files assemble them. */
+/** The folders of `adapters/data/app/`, from the top to the bottom. Its loose files assemble them. */
 const appFolders = [
   ['admin', 'auth'],
   ['live'],
@@ -193,8 +193,8 @@ export default defineConfig(
       parserOptions: {
         project: [
           'tsconfig.json',
-          'adapters/server/dashboard/page/tsconfig.json',
-          'adapters/lab/page/tsconfig.json',
+          'adapters/node/server/dashboard/page/tsconfig.json',
+          'adapters/tools/lab/page/tsconfig.json',
         ],
         tsconfigRootDir: import.meta.dirname,
       },
@@ -254,7 +254,7 @@ export default defineConfig(
     rules: { 'no-warning-comments': ['error', { terms: releaseNames, location: 'anywhere' }] },
   },
   {
-    files: ['adapters/replica/{machine,node-view,duties/own-view}.ts'],
+    files: ['adapters/node/replica/{machine,node-view,duties/own-view}.ts'],
     rules: {
       'no-restricted-syntax': [
         'error',
@@ -272,12 +272,12 @@ export default defineConfig(
   },
   {
     // The TestScheduler documents `frameTimeFactor`, which its base class deprecates.
-    files: ['marble-tests/app/timeline.ts'],
+    files: ['marble-tests/data/app/timeline.ts'],
     rules: { '@typescript-eslint/no-deprecated': 'off' },
   },
   {
     // The comment on `AnyTarget` says why its overloads need both.
-    files: ['adapters/app/model/define.ts'],
+    files: ['adapters/data/app/model/define.ts'],
     rules: {
       '@typescript-eslint/no-explicit-any': 'off',
       '@typescript-eslint/no-unused-vars': ['error', { varsIgnorePattern: '^_' }],
@@ -285,7 +285,7 @@ export default defineConfig(
   },
   {
     // No schema describes the old shape of a record, and an annotation is optional.
-    files: ['adapters/app/model/migration.ts'],
+    files: ['adapters/data/app/model/migration.ts'],
     rules: { '@typescript-eslint/no-explicit-any': 'off' },
   },
   { files: operatorFiles, rules: { 'no-restricted-imports': importsOfLib('^(?!rxjs$)[^.]') } },

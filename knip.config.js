@@ -9,8 +9,8 @@ export default {
   // Run as programs, by marble-tests/package, or loaded by docs/reference.mjs.
   ignoreDependencies: ['@arethetypeswrong/cli', 'publint', 'typedoc-plugin-markdown'],
   entry: [
-    ...[...targets, ...Object.values(manifest.bin)].map(sourceOf).filter((f) => f.endsWith('.ts')),
-    'adapters/cli/{client-,}program.ts',
+    ...targets.map(sourceOf).filter((f) => f.endsWith('.ts')),
+    'adapters/tools/cli/{main,client-program,program}.ts',
     'marble-tests/**/*.test.ts',
     'marble-tests/browser/*.page.ts',
     'marble-tests/browser/dice-page.ts',
@@ -21,7 +21,7 @@ export default {
     'examples/{bus-network,file-store,files}.ts',
     'examples/board/{*.ts,app/*}',
     'marble-tests/mutants/hunt-process.ts',
-    'marble-tests/on-disk/by-default/setup.ts',
+    'marble-tests/data/on-disk/by-default/setup.ts',
     'marble-tests/releases/build-release.ts',
   ],
   project: ['lib/**/*.ts', 'adapters/**/*.ts', 'marble-tests/**/*.ts'],

@@ -1,7 +1,7 @@
 /**
  * The path of a test gives its suite, and `--mode` selects one:
  *
- *     marble-tests/SUITE/…     the suite of that name, if `folders` below has it
+ *     marble-tests/FOLDER/…    the suite that `suites` below gives this folder
  *     *.slow.test.ts           slow
  *     any other *.test.ts      quick
  *
@@ -49,23 +49,26 @@ const unit = {
 const project = { extends: false, resolve } as const;
 
 const diskProjects = [
-  { ...project, test: { ...unit, name: 'files', include: ['marble-tests/on-disk/*.test.ts'] } },
+  {
+    ...project,
+    test: { ...unit, name: 'files', include: ['marble-tests/data/on-disk/*.test.ts'] },
+  },
   {
     ...project,
     test: {
       ...unit,
       name: 'by default',
       include: [
-        'marble-tests/on-disk/by-default/*.test.ts',
+        'marble-tests/data/on-disk/by-default/*.test.ts',
         // The other tests of stores measure what the setup replaces: memory, cache and pace.
         ...inCampaign(
-          'marble-tests/store/{commit,expiry,overdue,store}.*test.ts',
-          'marble-tests/key-value/{client,diagrams,embedded,http,limits,local-watch,model,watch}.*test.ts',
-          'marble-tests/app/**/*.test.ts',
+          'marble-tests/data/store/{commit,expiry,overdue,store}.*test.ts',
+          'marble-tests/data/key-value/{client,diagrams,embedded,http,limits,local-watch,model,watch}.*test.ts',
+          'marble-tests/data/app/**/*.test.ts',
           'examples/*/*.test.ts',
         ),
       ],
-      setupFiles: [...unit.setupFiles, 'marble-tests/on-disk/by-default/setup.ts'],
+      setupFiles: [...unit.setupFiles, 'marble-tests/data/on-disk/by-default/setup.ts'],
     },
   },
 ];
@@ -117,32 +120,34 @@ const browserProjects = [
 ];
 
 /** The suites that have a folder, with what each one needs. */
-const folders: Record<string, TestUserConfig> = {
-  browser: { projects: browserProjects },
-  chaos: { fileParallelism: false },
+const suites: Record<string, readonly [folder: string, config?: TestUserConfig]> = {
+  browser: ['browser', { projects: browserProjects }],
+  chaos: ['clusters/chaos', { fileParallelism: false }],
   // One more than processors, because these tests often wait for a timeout.
-  cluster: { maxWorkers: availableParallelism() + 1 },
+  cluster: ['clusters/processes', { maxWorkers: availableParallelism() + 1 }],
   // A simulation is bounded by its steps. It may get very little of the processor.
-  deployment: { testTimeout: 1_800_000 },
-  evidence: {},
+  deployment: ['clusters/deployment', { testTimeout: 1_800_000 }],
+  evidence: ['clusters/evidence'],
   // A search limits its own processor time.
-  exhaustive: { testTimeout: 3_600_000 },
-  fuzz: { fileParallelism: false },
-  mutants: {},
-  'on-disk': { projects: diskProjects },
-  package: {},
-  'real-disks': { testTimeout: 1_800_000 },
-  releases: {
-    globalSetup: 'marble-tests/releases/build-release.ts',
-    // Node itself loads both builds, as it does for users.
-    server: { deps: { external: [/\/dist\/(lib|adapters|bundles)\//] } },
-  },
+  exhaustive: ['clusters/exhaustive', { testTimeout: 3_600_000 }],
+  fuzz: ['fuzz', { fileParallelism: false }],
+  mutants: ['mutants'],
+  'on-disk': ['data/on-disk', { projects: diskProjects }],
+  package: ['package'],
+  'real-disks': ['clusters/real-disks', { testTimeout: 1_800_000 }],
+  releases: [
+    'releases',
+    {
+      globalSetup: 'marble-tests/releases/build-release.ts',
+      // Node itself loads both builds, as it does for users.
+      server: { deps: { external: [/\/dist\/(lib|adapters|bundles)\//] } },
+    },
+  ],
 };
 
 function suiteOf(mode: string): TestUserConfig {
-  if (mode in folders) {
-    return { ...common, include: [`marble-tests/${mode}/**/*.test.ts`], ...folders[mode] };
-  }
+  const [folder, config] = suites[mode] ?? [];
+  if (folder) return { ...common, include: [`marble-tests/${folder}/**/*.test.ts`], ...config };
   const name = mode === 'slow' ? '*.{slow,campaign}.test.ts' : '*.test.ts';
   const isMutating = process.env['STRYKER_MUTATOR_WORKER'] !== undefined;
   return {
@@ -152,7 +157,7 @@ function suiteOf(mode: string): TestUserConfig {
       : [`marble-tests/**/${name}`, `examples/*/${name}`],
     exclude: [
       ...unit.exclude,
-      ...Object.keys(folders).map((folder) => `marble-tests/${folder}/**`),
+      ...Object.values(suites).map(([each]) => `marble-tests/${each}/**`),
       ...(mode === 'quick' ? ['**/*.{slow,campaign}.*'] : []),
     ],
     coverage: {

@@ -94,7 +94,7 @@ async function film({ frames, killed }) {
     const path = new URL(route.request().url()).pathname;
     if (path === '/cluster.json') return route.fulfill({ json: { members } });
     const name = path === '/' ? 'index.html' : path.slice(1);
-    return route.fulfill({ path: from(`../dist/adapters/server/dashboard/page/${name}`) });
+    return route.fulfill({ path: from(`../dist/adapters/node/server/dashboard/page/${name}`) });
   });
   const live = new Map();
   /** The nodes that can be reached at this moment of the picture. */
@@ -175,7 +175,7 @@ function develop(source, name, quality) {
 
 try {
   // Before anything is started: the page must have been built.
-  readFileSync(from('../dist/adapters/server/dashboard/page/page.js'));
+  readFileSync(from('../dist/adapters/node/server/dashboard/page/page.js'));
   await film(await record());
   develop('%04d.png', 'live.webp', 60);
   develop('lab.png', 'lab.webp', 70);

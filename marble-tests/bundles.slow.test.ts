@@ -94,33 +94,33 @@ describe('a page with a room', () => {
 
   it('is less than 142 kB, minified and gzipped, with rxjs', () => {
     show('a page with a room, and rxjs', gzipBytes);
-    expect(bytesByFile['adapters/replica/node.ts']?.bytesInOutput).toBeGreaterThan(0);
+    expect(bytesByFile['adapters/node/replica/node.ts']?.bytesInOutput).toBeGreaterThan(0);
     expect(gzipBytes).toBeLessThan(142_000);
   });
 
   it.each([
     'codec/own-codec',
     'network/channel/large-snapshots',
-    'reducer/state/first-snapshot',
-    'replica/duties/address-book',
-    'replica/duties/administration',
-    'replica/duties/history-naming',
-    'replica/duties/loading-priority',
-    'replica/duties/member-limits',
-    'replica/duties/membership',
-    'replica/duties/rejoin',
-    'replica/file/checkpoint',
-    'replica/file/file-keeper',
-    'replica/file/filed-state',
-    'replica/file/rebuild',
-    'replica/file/snapshot-check',
-    'replica/log-tail',
-    'replica/recent-commands',
-    'replica/start/rules',
-    'replica/state/committed-log',
-    'replica/state/rescue',
-    'replica/watch',
-    'server/host',
+    'node/reducer/state/first-snapshot',
+    'node/replica/duties/address-book',
+    'node/replica/duties/administration',
+    'node/replica/duties/history-naming',
+    'node/replica/duties/loading-priority',
+    'node/replica/duties/member-limits',
+    'node/replica/duties/membership',
+    'node/replica/duties/rejoin',
+    'node/replica/file/checkpoint',
+    'node/replica/file/file-keeper',
+    'node/replica/file/filed-state',
+    'node/replica/file/rebuild',
+    'node/replica/file/snapshot-check',
+    'node/replica/log-tail',
+    'node/replica/recent-commands',
+    'node/replica/start/rules',
+    'node/replica/state/committed-log',
+    'node/replica/state/rescue',
+    'node/replica/watch',
+    'node/server/host',
     'state-machine/memory/budget',
     'state-machine/memory/heap-admission',
   ])('has nothing of %s', (name) => {
@@ -131,7 +131,7 @@ describe('a page with a room', () => {
 });
 
 it('the command line loads the core, server, disk store and simulator only on demand', async () => {
-  const main = 'adapters/cli/program.ts';
+  const main = 'adapters/tools/cli/program.ts';
   const { metafile } = await build({
     entryPoints: [main],
     absWorkingDir: root,
@@ -152,9 +152,9 @@ it('the command line loads the core, server, disk store and simulator only on de
   expect(onDemand).toEqual(
     expect.arrayContaining([
       'lib/node.ts',
-      'adapters/server/host.ts',
+      'adapters/node/server/host.ts',
       'adapters/storage/disk/disk-store.ts',
-      'adapters/testing/simulation/simulate.ts',
+      'adapters/tools/testing/simulation/simulate.ts',
     ]),
   );
 });

@@ -77,7 +77,7 @@ describe('docs/reference/raftbare.md', () => {
     const folders = [
       'lib',
       'adapters/clock',
-      'adapters/replica',
+      'adapters/node/replica',
       'adapters/storage',
       'adapters/storage/disk',
     ];

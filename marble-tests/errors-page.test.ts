@@ -1,8 +1,8 @@
 /** docs/reference/errors.md names each error that a user can get. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { adminCodes } from '../adapters/app/admin/errors.js';
-import { codes } from '../adapters/app/wire/errors.js';
+import { adminCodes } from '../adapters/data/app/admin/errors.js';
+import { codes } from '../adapters/data/app/wire/errors.js';
 import * as errors from '../adapters/errors.js';
 
 const read = (file: string): string => readFileSync(new URL(`../${file}`, import.meta.url), 'utf8');

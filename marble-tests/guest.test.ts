@@ -29,7 +29,7 @@ it('opens no inspector session, and only asks whether a debugger can attach', ()
 
 it('makes one AsyncLocalStorage, for which this Node sets no promise hook', () => {
   const makers = sources.filter(({ text }) => /new .*AsyncLocalStorage/.test(text));
-  expect(makers.map(({ path }) => path)).toEqual(['adapters/app/live/login-run.ts']);
+  expect(makers.map(({ path }) => path)).toEqual(['adapters/data/app/live/login-run.ts']);
   // A hook gives each promise an async id.
   const program = `const { AsyncLocalStorage, executionAsyncId } = require('node:async_hooks');
     new AsyncLocalStorage().run(1, async () => console.log(await '', executionAsyncId()));`;

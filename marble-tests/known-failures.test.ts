@@ -36,7 +36,7 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   ],
   A10: [
     'All nodes time out in step, and no election succeeds',
-    ['../adapters/testing/clock-acceptance.ts', 'each timeout is random (§5.2)'],
+    ['../adapters/tools/testing/clock-acceptance.ts', 'each timeout is random (§5.2)'],
     'clock/elections',
   ],
   A11: ['A single voter does not wait for its own disk', 'lib/commitment'],
@@ -130,7 +130,7 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   C12: ['Pieces of two snapshots are mixed', 'network/websocket-frames'],
   C15: [
     'A snapshot does not have the request ids, and repeated commands are applied twice',
-    'reducer/custom-replica.slow',
+    'node/reducer/custom-replica.slow',
   ],
   C16: ['A node asks for votes while it installs a snapshot', 'lib/compaction'],
 
@@ -176,7 +176,7 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   D14: [
     'A new node gets a vote before it has the log, and blocks commits',
     'lib/membership',
-    'replica/membership-steps',
+    'node/replica/membership-steps',
   ],
   D16: ['The last voter is removed, or an id is listed twice', 'lib/membership'],
   D18: [
@@ -193,7 +193,7 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
     'lib/config',
     'network/websocket-handshake',
     ['lib/own-data', 'a node of another cluster'],
-    'cli/node-options',
+    'tools/cli/node-options',
   ],
   D20: ['An isolated old leader changes the members', 'lib/membership'],
 
@@ -224,16 +224,16 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   E11: ['A command is reported as failed, and applied later', 'state-machine/state-machine'],
   E12: [
     'A repeated command is applied twice',
-    ['cli/client-commands', 'repeats a request whose connection was lost'],
-    ['rpc/forwarding', 'retries a lost read, but not a write that may have been done'],
+    ['tools/cli/client-commands', 'repeats a request whose connection was lost'],
+    ['node/rpc/forwarding', 'retries a lost read, but not a write that may have been done'],
     [
-      'reducer/custom-replica.slow',
+      'node/reducer/custom-replica.slow',
       'has its command applied once, with the same result on every node',
     ],
   ],
   E13: [
     'Nodes remove request ids at different times, and their states differ',
-    'replica/sessions.slow',
+    'node/replica/sessions.slow',
   ],
   E15: ['The same entries give different states', 'state-machine/known-failures'],
   E17: ['A command on which the reducer throws stops every node', 'state-machine/state-machine'],
@@ -302,7 +302,7 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
     'A node that was restored from a backup has lost what it acknowledged',
     ['lib/own-data', 'a copied storage'],
     'lib/lost-disk',
-    'deployment/disk-check',
+    'clusters/deployment/disk-check',
     ['lib/calls', 'B11: a follower that has restarted with a shorter log is asked from there on'],
     [
       'lib/scenarios',
@@ -328,17 +328,17 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   ],
   G18: [
     'The applied index is saved apart from the data, and a crash skips or repeats entries',
-    ['deployment/file-faults.ts', 'starts from the file'],
+    ['clusters/deployment/file-faults.ts', 'starts from the file'],
   ],
   G19: [
     'A node serves from a damaged or foreign database beside its log',
-    ['deployment/file-faults.ts', 'damaged pages of the leader'],
-    ['deployment/file-faults.ts', 'a file of another cluster'],
+    ['clusters/deployment/file-faults.ts', 'damaged pages of the leader'],
+    ['clusters/deployment/file-faults.ts', 'a file of another cluster'],
   ],
   G20: [
     'An archive of the log has a hole that shows only at the restore',
-    ['deployment/archiver', 'leaves a named gap'],
-    ['deployment/archiver', 'has no hole after a %s at each step'],
+    ['clusters/deployment/archiver', 'leaves a named gap'],
+    ['clusters/deployment/archiver', 'has no hole after a %s at each step'],
   ],
 
   // H. Network and malformed input
@@ -347,9 +347,9 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   H3: [
     'Web pages and unknown programs connect as nodes',
     'network/websocket-handshake',
-    'server/http.slow',
-    'reducer/replica.slow',
-    'server/dashboard/server',
+    'node/server/http.slow',
+    'node/reducer/replica.slow',
+    'node/server/dashboard/server',
   ],
   H4: [
     'Keys such as `__proto__` change the prototype of objects',
@@ -366,7 +366,7 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   H10: [
     'Huge frames, or compressed ones that expand, fill the memory',
     'network/websocket-frames',
-    'rpc/server.slow',
+    'node/rpc/server.slow',
     'codec/messages',
     ['network/message-frames', 'commits more entries at once than fit into a frame'],
   ],
@@ -385,7 +385,7 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   H20: [
     'Requests of clients are read as messages of nodes',
     'network/websocket-network',
-    'key-value/protocol',
+    'data/key-value/protocol',
   ],
 
   // I. Node and RxJS
@@ -404,7 +404,7 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   I6: [
     'Timers drift, and nodes time out in step',
     'clock/clock',
-    ['../adapters/testing/clock-acceptance.ts', 'each timeout is random (§5.2)'],
+    ['../adapters/tools/testing/clock-acceptance.ts', 'each timeout is random (§5.2)'],
   ],
   I7: ['`next` within `next` mixes two turns, or overflows the stack', 'lib/raft', 'lib/loop'],
   I8: ['`switchMap` cancels a write, or `mergeMap` reorders writes', 'storage/group-commit'],
@@ -415,7 +415,7 @@ const failures: Record<string, readonly [failure: string, first: Test, ...others
   I14: ['A storage error becomes an unhandled rejection', 'storage/group-commit'],
   I15: [
     'Timers, sockets or files keep a process alive',
-    ['../adapters/testing/clock-acceptance.ts', 'unsubscribing leaves no timer'],
+    ['../adapters/tools/testing/clock-acceptance.ts', 'unsubscribing leaves no timer'],
     'network/websocket-network',
     'storage/disk/folder.slow',
   ],

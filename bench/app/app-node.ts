@@ -4,7 +4,7 @@
  */
 import { createServer } from 'node:http';
 import { parseArgs } from 'node:util';
-import { startApp } from '../../adapters/app/node.js';
+import { startApp } from '../../adapters/data/app/node.js';
 import { chat } from '../crowd/chat.js';
 import { counters } from './counters.js';
 

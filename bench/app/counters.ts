@@ -1,6 +1,6 @@
 /** The app that is measured: counters in records of about 128 bytes. */
 import { z } from 'zod';
-import { defineApp, Refused, table } from '../../adapters/app/index.js';
+import { defineApp, Refused, table } from '../../adapters/data/app/index.js';
 import { blockKeys, keyName } from '../cluster/requests.js';
 
 const { command, query, app } = defineApp({

@@ -1,8 +1,8 @@
 /** Fills an archive, and asks nodes how far theirs is behind. */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { startApp } from '../../adapters/app/node.js';
-import { askStatus } from '../../adapters/server/ask-node.js';
+import { startApp } from '../../adapters/data/app/node.js';
+import { askStatus } from '../../adapters/node/server/ask-node.js';
 import { freeAddresses } from '../cluster/node-process.js';
 import { bankApp } from '../transfers/app.js';
 import { blockSize } from '../transfers/bank.js';

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { firstValueFrom, fromEvent, skip, Subject, Subscription, timeout } from 'rxjs';
 import { WebSocket } from 'ws';
-import { connect } from '../../adapters/app/client/connect.js';
+import { connect } from '../../adapters/data/app/client/connect.js';
 import { inFolder } from '../cluster/part.js';
 import type { LineProcess } from '../line-process.js';
 import { lineProcess } from '../line-process.js';

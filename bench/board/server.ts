@@ -7,7 +7,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { WebSocketServer } from 'ws';
-import { startApp } from '../../adapters/app/node.js';
+import { startApp } from '../../adapters/data/app/node.js';
 import { freeAddresses } from '../cluster/node-process.js';
 import { tracker } from './tracker.js';
 

@@ -1,7 +1,7 @@
 /** A board whose query checks the membership of its user. */
 import { z } from 'zod';
-import type { ContextOf } from '../../adapters/app/index.js';
-import { defineApp, Refused, table } from '../../adapters/app/index.js';
+import type { ContextOf } from '../../adapters/data/app/index.js';
+import { defineApp, Refused, table } from '../../adapters/data/app/index.js';
 
 const Card = z.object({
   board: z.string(),

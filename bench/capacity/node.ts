@@ -5,8 +5,8 @@
 import { createHash } from 'node:crypto';
 import { createInterface } from 'node:readline';
 import { z } from 'zod';
-import { defineApp, table } from '../../adapters/app/index.js';
-import { startApp } from '../../adapters/app/node.js';
+import { defineApp, table } from '../../adapters/data/app/index.js';
+import { startApp } from '../../adapters/data/app/node.js';
 
 const Card = z.object({ board: z.string(), owner: z.string(), at: z.number(), text: z.string() });
 const { app, command } = defineApp({

@@ -4,9 +4,9 @@
  */
 import { setTimeout } from 'node:timers/promises';
 import { WebSocket } from 'ws';
-import { keyValueClient } from '../../adapters/key-value/client.js';
-import { client } from '../../adapters/reducer/client.js';
-import type { WebSocketClass } from '../../adapters/rpc/connection.js';
+import { keyValueClient } from '../../adapters/data/key-value/client.js';
+import { client } from '../../adapters/node/reducer/client.js';
+import type { WebSocketClass } from '../../adapters/node/rpc/connection.js';
 import { quantile } from '../statistics.js';
 import { keyName, requests } from './requests.js';
 

@@ -7,8 +7,8 @@
 import { parseArgs } from 'node:util';
 import { OrderedMap, Range } from 'immutable';
 import { filter } from 'rxjs';
-import { selectFrom } from '../../adapters/reducer/select.js';
-import { replica } from '../../adapters/reducer/replica.js';
+import { selectFrom } from '../../adapters/node/reducer/select.js';
+import { replica } from '../../adapters/node/reducer/replica.js';
 import { isEnabledPeriod, periodAt } from './periods.js';
 
 const text = { type: 'string', default: '' } as const;

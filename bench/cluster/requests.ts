@@ -1,6 +1,6 @@
 /** The requests to the key-value store. `peers/etcd/main.go` has those that etcd is asked. */
 import { first, firstValueFrom } from 'rxjs';
-import type { KeyValueStore } from '../../adapters/key-value/client.js';
+import type { KeyValueStore } from '../../adapters/data/key-value/client.js';
 
 type Store = KeyValueStore<string, string>;
 type Request = (store: Store, key: number, value: string, keys: number) => Promise<unknown>;

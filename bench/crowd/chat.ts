@@ -1,6 +1,6 @@
 /** A chat: all pages show one headline, and the names of the users in their own room. */
 import { z } from 'zod';
-import { defineApp, table } from '../../adapters/app/index.js';
+import { defineApp, table } from '../../adapters/data/app/index.js';
 
 const guest = z.object({ room: z.number(), name: z.string() });
 

@@ -4,8 +4,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { WebSocket } from 'ws';
-import type { AppClient } from '../../adapters/app/client/connect.js';
-import { connect } from '../../adapters/app/client/connect.js';
+import type { AppClient } from '../../adapters/data/app/client/connect.js';
+import { connect } from '../../adapters/data/app/client/connect.js';
 import { startAppNodes, timeoutMs } from '../app/cluster.js';
 import { eventually, memoryMBOf } from '../cluster/node-process.js';
 import { inFolder } from '../cluster/part.js';

@@ -6,10 +6,10 @@ import { connect as connectTls, createSecureContext } from 'node:tls';
 import { mergeMap, Observable, range, repeat } from 'rxjs';
 import { messageCodec } from '../../adapters/codec/messages.js';
 import { byteCodec } from '../../adapters/codec/values.js';
-import { release } from '../../adapters/replica/formats.js';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
+import { release } from '../../adapters/node/replica/formats.js';
+import { nodeProtocol } from '../../adapters/node/replica/protocol.js';
 import { protocolVersion } from '../../adapters/network/websocket/handshake.js';
-import { Certificates } from '../../adapters/server/security/certificates.js';
+import { Certificates } from '../../adapters/node/server/security/certificates.js';
 
 type Request = readonly (string | Uint8Array)[];
 

@@ -7,8 +7,11 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { askStatus } from '../../adapters/server/ask-node.js';
-import { Certificates, certifiedWebSocket } from '../../adapters/server/security/certificates.js';
+import { askStatus } from '../../adapters/node/server/ask-node.js';
+import {
+  Certificates,
+  certifiedWebSocket,
+} from '../../adapters/node/server/security/certificates.js';
 import { runLoad, smallValues } from '../cluster/load.js';
 import { eventually, nodeProcess } from '../cluster/node-process.js';
 import { inFolder } from '../cluster/part.js';

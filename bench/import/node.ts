@@ -1,7 +1,7 @@
 /** A node of a shop, with the options of `rxraft node` that the benchmark uses, and `--pages`. */
 import { createServer } from 'node:http';
 import { parseArgs } from 'node:util';
-import { startApp } from '../../adapters/app/node.js';
+import { startApp } from '../../adapters/data/app/node.js';
 import { shop } from './shop.js';
 
 const text = { type: 'string', default: '' } as const;

@@ -1,6 +1,6 @@
 /** A table with two indexes, and the command that a program would use to fill it. */
 import { z } from 'zod';
-import { defineApp, table } from '../../adapters/app/index.js';
+import { defineApp, table } from '../../adapters/data/app/index.js';
 
 const Customer = z.object({
   id: z.string(),

@@ -11,7 +11,7 @@ import {
   acceptPeers,
   websocketNetwork,
 } from '../../adapters/network/websocket/websocket-network.js';
-import { replica } from '../../adapters/reducer/replica.js';
+import { replica } from '../../adapters/node/reducer/replica.js';
 import type { StateMachine } from '../../adapters/state-machine/state-machine.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import { diskStore } from '../../adapters/storage/disk/disk-store.js';

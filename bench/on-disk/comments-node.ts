@@ -1,6 +1,6 @@
 /** Runs `node.ts` as a process, checks its answers, and samples its memory. */
 import { fileURLToPath } from 'node:url';
-import type { AppOptions } from '../../adapters/app/node.js';
+import type { AppOptions } from '../../adapters/data/app/node.js';
 import { cpuMsOf, memoryMBOf, writtenMBOf } from '../cluster/node-process.js';
 import type { RunningProcess } from '../line-process.js';
 import { lineProcess } from '../line-process.js';

@@ -1,6 +1,6 @@
 /** Measures a cluster whose tables on disk are many times as large as its heaps. */
 import { join } from 'node:path';
-import { askNode } from '../../adapters/server/ask-node.js';
+import { askNode } from '../../adapters/node/server/ask-node.js';
 import { eventually, freeAddresses } from '../cluster/node-process.js';
 import { inFolder } from '../cluster/part.js';
 import { statusOf } from '../cluster/rxraft.js';

@@ -7,7 +7,7 @@
  */
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
-import { askNode } from '../../adapters/server/ask-node.js';
+import { askNode } from '../../adapters/node/server/ask-node.js';
 import { freeAddresses } from '../cluster/node-process.js';
 import { inFolder } from '../cluster/part.js';
 import { statusOf } from '../cluster/rxraft.js';

@@ -5,8 +5,8 @@
  */
 import { createInterface } from 'node:readline';
 import { z } from 'zod';
-import { defineApp, table } from '../../adapters/app/index.js';
-import { startApp } from '../../adapters/app/node.js';
+import { defineApp, table } from '../../adapters/data/app/index.js';
+import { startApp } from '../../adapters/data/app/node.js';
 import type { CommentsOptions } from './comments-node.js';
 
 const { hasIndexes = true, ...options } = JSON.parse(process.argv[2] ?? '') as CommentsOptions;

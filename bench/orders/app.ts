@@ -1,7 +1,7 @@
 /** The orders as a table of an app on one node, which runs in the process of the caller. */
 import { z } from 'zod';
-import { defineApp, table } from '../../adapters/app/index.js';
-import { startApp } from '../../adapters/app/node.js';
+import { defineApp, table } from '../../adapters/data/app/index.js';
+import { startApp } from '../../adapters/data/app/node.js';
 import { freeAddresses } from '../cluster/node-process.js';
 import type { Entry, Orders } from './workload.js';
 import { Order, ordersPerRead } from './workload.js';

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Subscription, switchMap } from 'rxjs';
 import { WebSocket } from 'ws';
 import { webSocketChannel } from '../../adapters/network/channel/channel-network.js';
-import { room } from '../../adapters/room/room.js';
+import { room } from '../../adapters/node/room/room.js';
 import { memoryStore } from '../../adapters/storage/memory-store.js';
 import { eventually } from '../cluster/node-process.js';
 

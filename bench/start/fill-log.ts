@@ -3,8 +3,8 @@ import { firstValueFrom, lastValueFrom, share, Subject } from 'rxjs';
 import type { StorageAction } from '../../lib/index.js';
 import { clusterOf, entriesOf, lastPosition, origin } from '../../lib/index.js';
 import { byteCodec } from '../../adapters/codec/values.js';
-import { encodeCommand } from '../../adapters/store/commands.js';
-import { packBatch } from '../../adapters/replica/requests/command-log.js';
+import { encodeCommand } from '../../adapters/data/store/commands.js';
+import { packBatch } from '../../adapters/node/replica/requests/command-log.js';
 import type { SnapshotFile } from '../../adapters/storage/disk/disk-store.js';
 import { diskStore } from '../../adapters/storage/disk/disk-store.js';
 

@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { WebSocket } from 'ws';
-import { keyValueClient } from '../../adapters/key-value/client.js';
+import { keyValueClient } from '../../adapters/data/key-value/client.js';
 import { catchUp, freeAddresses, eventually } from '../cluster/node-process.js';
 import { inFolder } from '../cluster/part.js';
 import type { RxraftNode } from '../cluster/rxraft.js';

@@ -1,8 +1,8 @@
 /** Lets many keys expire at the same time, while a client writes. */
 import { setTimeout } from 'node:timers/promises';
 import { WebSocket } from 'ws';
-import type { KeyValueStore } from '../../adapters/key-value/client.js';
-import { keyValueClient } from '../../adapters/key-value/client.js';
+import type { KeyValueStore } from '../../adapters/data/key-value/client.js';
+import { keyValueClient } from '../../adapters/data/key-value/client.js';
 import { smallValues } from '../cluster/load.js';
 import { eventually } from '../cluster/node-process.js';
 import { keyName } from '../cluster/requests.js';

@@ -1,9 +1,9 @@
 /** The bank as an app. Each URL is a user. */
 import { createServer } from 'node:http';
 import { z } from 'zod';
-import { defineApp, table } from '../../adapters/app/index.js';
-import type { AppOptions } from '../../adapters/app/node.js';
-import { startApp } from '../../adapters/app/node.js';
+import { defineApp, table } from '../../adapters/data/app/index.js';
+import type { AppOptions } from '../../adapters/data/app/node.js';
+import { startApp } from '../../adapters/data/app/node.js';
 import { Account, accounts, blockSize, keysOfBlock, startBalance, Transfer } from './bank.js';
 
 const { command, app } = defineApp({ user: z.string(), tables: { accounts: table(Account) } });

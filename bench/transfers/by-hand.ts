@@ -2,7 +2,7 @@
  * The bank on `replica()`, as an upper bound for apps. It stores no outcomes, keeps its accounts
  * out of snapshots, and does not survive a failover.
  */
-import { replica } from '../../adapters/reducer/replica.js';
+import { replica } from '../../adapters/node/reducer/replica.js';
 import type { Bank, ServerOptions } from './bank.js';
 import { Account, accounts, keysOfBlock, startBalance } from './bank.js';
 import { perTurn } from './per-turn.js';

@@ -3,7 +3,7 @@ import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { WebSocket } from 'ws';
-import { connect } from '../../adapters/app/client/connect.js';
+import { connect } from '../../adapters/data/app/client/connect.js';
 import type { Measured } from '../cluster/load.js';
 import { maxConnections, summarize } from '../cluster/load.js';
 import type { NodeProcess } from '../cluster/node-process.js';

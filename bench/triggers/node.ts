@@ -6,8 +6,8 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { firstValueFrom } from 'rxjs';
 import { z } from 'zod';
-import type * as Apps from '../../adapters/app/index.js';
-import type * as Nodes from '../../adapters/app/node.js';
+import type * as Apps from '../../adapters/data/app/index.js';
+import type * as Nodes from '../../adapters/data/app/node.js';
 
 export interface Settings {
   /** The URL of the folder `dist/` whose code runs. */
@@ -27,8 +27,8 @@ export interface Load {
 }
 
 const { build, hasTrigger, options } = JSON.parse(process.argv[2] ?? '') as Settings;
-const apps = (await import(`${build}adapters/app/index.js`)) as typeof Apps;
-const { startApp } = (await import(`${build}adapters/app/node.js`)) as typeof Nodes;
+const apps = (await import(`${build}bundles/library/app.js`)) as typeof Apps;
+const { startApp } = (await import(`${build}bundles/library/app-node.js`)) as typeof Nodes;
 
 const Order = z.object({ customer: z.string(), cents: z.int() });
 const Batch = z.object({ first: z.int(), count: z.int() });

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { byteCodec } from '../../adapters/codec/values.js';
-import { unpackBatch } from '../../adapters/replica/requests/command-log.js';
+import { unpackBatch } from '../../adapters/node/replica/requests/command-log.js';
 import { diskStore } from '../../adapters/storage/disk/disk-store.js';
 import { fillLog } from '../../bench/start/fill-log.js';
 

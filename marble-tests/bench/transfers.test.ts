@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Random } from '../../adapters/testing/simulation/faults.js';
+import { Random } from '../../adapters/tools/testing/simulation/faults.js';
 import { blockSize, Ledger, randomTransfers, startBalance } from '../../bench/transfers/bank.js';
 
 it.each([

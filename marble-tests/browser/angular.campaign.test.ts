@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import type { Browser, Page } from 'playwright';
 import { chromium as browserType } from 'playwright';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { cleanUp, freePorts, temporaryFolder } from '../cluster/cluster.js';
+import { cleanUp, freePorts, temporaryFolder } from '../clusters/processes/cluster.js';
 import { chromium } from './chromium.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));

@@ -4,20 +4,20 @@ import type { Browser, Page } from 'playwright';
 import { chromium as driver } from 'playwright';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { defineApp, table } from '../../adapters/app/index.js';
-import { startApp } from '../../adapters/app/node.js';
-import { makeCertificates } from '../../adapters/cli/certs-command.js';
-import type { DeskNode } from '../app/desk.js';
-import { markup, sendMail, startDesks, ticket, tickets } from '../app/desk.js';
-import { newFolder } from '../app/served.js';
-import { Run } from '../cluster/cluster.js';
+import { defineApp, table } from '../../adapters/data/app/index.js';
+import { startApp } from '../../adapters/data/app/node.js';
+import { makeCertificates } from '../../adapters/tools/cli/cluster/certs-command.js';
+import type { DeskNode } from '../data/app/desk.js';
+import { markup, sendMail, startDesks, ticket, tickets } from '../data/app/desk.js';
+import { newFolder } from '../data/app/served.js';
+import { Run } from '../clusters/processes/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { chromium } from './chromium.js';
 import { faint } from './contrast.js';
 import { customerKey, startWallet } from './wallet.js';
 
-vi.mock('../../adapters/server/dashboard/embedded.js', () =>
-  vi.importActual('../../dist/adapters/server/dashboard/embedded.js'),
+vi.mock('../../adapters/node/server/dashboard/embedded.js', () =>
+  vi.importActual('../../dist/adapters/node/server/dashboard/embedded.js'),
 );
 
 let browser: Browser;

@@ -12,7 +12,7 @@ import { connect } from 'rxraft/app/client';
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import type { model } from '../../examples/board/model/index.js';
-import { until } from '../cluster/cluster.js';
+import { until } from '../clusters/processes/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { chromium } from './chromium.js';
 

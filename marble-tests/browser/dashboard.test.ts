@@ -12,7 +12,7 @@ import {
   Run,
   temporaryFolder,
   until,
-} from '../cluster/cluster.js';
+} from '../clusters/processes/cluster.js';
 import { chromium } from './chromium.js';
 import { faint } from './contrast.js';
 

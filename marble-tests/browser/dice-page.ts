@@ -1,7 +1,7 @@
 /** A page of `rooms.test.ts`. Its address has the options, and `window.dice` what it has seen. */
 import { webSocketChannel } from '../../adapters/network/channel/channel-network.js';
-import type { Room } from '../../adapters/room/room.js';
-import { room } from '../../adapters/room/room.js';
+import type { Room } from '../../adapters/node/room/room.js';
+import { room } from '../../adapters/node/room/room.js';
 
 const query = new URLSearchParams(location.search);
 const relay = query.get('relay') ?? '';

@@ -2,8 +2,8 @@
 import { chromium as engine } from 'playwright';
 import { AsyncSubject } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
-import { cleanUp } from '../cluster/cluster.js';
-import { startFeedExample } from '../cluster/feed-example.js';
+import { cleanUp } from '../clusters/processes/cluster.js';
+import { startFeedExample } from '../clusters/processes/feed-example.js';
 import { chromium } from './chromium.js';
 
 it('resumes on another node without a marker, shows posts as text, and posts once', async () => {

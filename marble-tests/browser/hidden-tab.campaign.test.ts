@@ -14,18 +14,18 @@ import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 import { expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { defineApp } from '../../adapters/app/index.js';
-import { startApp } from '../../adapters/app/node.js';
-import { relay } from '../../adapters/relay/relay.js';
+import { defineApp } from '../../adapters/data/app/index.js';
+import { startApp } from '../../adapters/data/app/node.js';
+import { relay } from '../../adapters/node/relay/relay.js';
 import { freeAddresses } from '../free-addresses.js';
 import { chromium } from './chromium.js';
 
 /** Each page reports its states, and the beats of a plain interval, which the browser throttles. */
 const program = `
   import { distinctUntilChanged, map, switchMap } from 'rxjs';
-  import { connect } from '../../adapters/app/client/connect.js';
+  import { connect } from '../../adapters/data/app/client/connect.js';
   import { webSocketChannel } from '../../adapters/network/channel/channel-network.js';
-  import { room } from '../../adapters/room/room.js';
+  import { room } from '../../adapters/node/room/room.js';
 
   const { tab, kind, link } = Object.fromEntries(new URLSearchParams(location.search));
   const report = (what) => fetch('/report/' + tab + '/' + what);

@@ -9,8 +9,8 @@ import {
   useLastValue,
   usePreloadedQuery,
   useQuery,
-} from '../../adapters/app/client/react.js';
-import { Refused } from '../../adapters/app/wire/errors.js';
+} from '../../adapters/data/app/client/react.js';
+import { Refused } from '../../adapters/data/app/wire/errors.js';
 import { fakeApi, mount, pass, useFakeTimers } from './mount.js';
 
 const loading = { isLoading: true };

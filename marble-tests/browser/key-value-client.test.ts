@@ -6,7 +6,7 @@ import { build } from 'esbuild';
 import type { Browser, Page } from 'playwright';
 import { chromium as driver } from 'playwright';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { cleanUp, Cluster } from '../cluster/cluster.js';
+import { cleanUp, Cluster } from '../clusters/processes/cluster.js';
 import { chromium } from './chromium.js';
 import type { openStore, StorePage } from './store-page.js';
 

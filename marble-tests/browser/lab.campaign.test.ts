@@ -2,8 +2,8 @@
 import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright';
 import { chromium as driver } from 'playwright';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { rerun, unpack } from '../../adapters/lab/incident.js';
-import { cleanUp, Run, temporaryFolder } from '../cluster/cluster.js';
+import { rerun, unpack } from '../../adapters/tools/lab/incident.js';
+import { cleanUp, Run, temporaryFolder } from '../clusters/processes/cluster.js';
 import { scriptedRun } from '../trace/simulation.js';
 import { chromium } from './chromium.js';
 import { faint } from './contrast.js';

@@ -2,9 +2,9 @@
 import { act } from 'react';
 import type { Observable } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
-import { connect } from '../../adapters/app/client/connect.js';
-import { skip, usePagedQuery } from '../../adapters/app/client/react.js';
-import type { Page, PageRequest } from '../../adapters/app/wire/page.js';
+import { connect } from '../../adapters/data/app/client/connect.js';
+import { skip, usePagedQuery } from '../../adapters/data/app/client/react.js';
+import type { Page, PageRequest } from '../../adapters/data/app/wire/page.js';
 import { mount, pass, useFakeTimers } from './mount.js';
 
 /** The letters of a text. A cursor is a position. */

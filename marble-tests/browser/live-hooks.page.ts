@@ -4,19 +4,19 @@ import { act, createElement as h, startTransition, StrictMode, useActionState } 
 import { createRoot } from 'react-dom/client';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import type { AppClient, Preloaded } from '../../adapters/app/client/connect.js';
-import { optimistic } from '../../adapters/app/client/connect.js';
-import type { QueryState } from '../../adapters/app/client/react.js';
+import type { AppClient, Preloaded } from '../../adapters/data/app/client/connect.js';
+import { optimistic } from '../../adapters/data/app/client/connect.js';
+import type { QueryState } from '../../adapters/data/app/client/react.js';
 import {
   useCommand,
   usePagedQuery,
   usePreloadedQuery,
   useQuery,
   useSuspenseQuery,
-} from '../../adapters/app/client/react.js';
-import type { Page } from '../../adapters/app/index.js';
-import { defineApp, Refused, table } from '../../adapters/app/index.js';
-import { AppCluster } from '../../adapters/testing/app-cluster.js';
+} from '../../adapters/data/app/client/react.js';
+import type { Page } from '../../adapters/data/app/index.js';
+import { defineApp, Refused, table } from '../../adapters/data/app/index.js';
+import { AppCluster } from '../../adapters/tools/testing/app-cluster.js';
 import { Boundary, pass, useFakeTimers } from './mount.js';
 
 const { app, command, query } = defineApp({

@@ -5,9 +5,9 @@ import { createRoot } from 'react-dom/client';
 import type { Observable } from 'rxjs';
 import { Subject, tap } from 'rxjs';
 import { onTestFinished, vi } from 'vitest';
-import { apiOf } from '../../adapters/app/client/api.js';
-import { useRecovery } from '../../adapters/app/client/react.js';
-import type { Refused } from '../../adapters/app/wire/errors.js';
+import { apiOf } from '../../adapters/data/app/client/api.js';
+import { useRecovery } from '../../adapters/data/app/client/react.js';
+import type { Refused } from '../../adapters/data/app/wire/errors.js';
 
 vi.stubGlobal('IS_REACT_ACT_ENVIRONMENT', true);
 

@@ -10,7 +10,7 @@ import type { Browser, BrowserContextOptions, Page } from 'playwright';
 import { chromium as engine } from 'playwright';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { freeAddresses } from '../free-addresses.js';
-import { until } from '../cluster/cluster.js';
+import { until } from '../clusters/processes/cluster.js';
 import { chromium } from './chromium.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));

@@ -6,8 +6,8 @@ import { build } from 'esbuild';
 import type { Page } from 'playwright';
 import { chromium as engine } from 'playwright';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import { loginGuide } from '../app/login-guide.js';
-import { listen, newFolder } from '../app/served.js';
+import { loginGuide } from '../data/app/login-guide.js';
+import { listen, newFolder } from '../data/app/served.js';
 import { freeAddresses } from '../free-addresses.js';
 import { chromium } from './chromium.js';
 

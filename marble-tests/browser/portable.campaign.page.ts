@@ -11,7 +11,8 @@ const files = import.meta.glob([
   '../clock/{clock,hidden-tab,turn-scheduler}.test.ts',
   '../storage/{group-commit,memory-store}.test.ts',
   '../network/{channel,memory}-network.test.ts',
-  '../{trace/trace-adapter,rpc/request-manager,reducer/observe-diagrams,recipes/locks}.test.ts',
+  '../trace/trace-adapter.test.ts',
+  '../node/{rpc/request-manager,reducer/observe-diagrams,recipes/locks}.test.ts',
 ]);
 
 describe.each(Object.entries(files))('%s', async (_, load) => {

@@ -8,7 +8,7 @@ import { build } from 'esbuild';
 import type { Browser, Page } from 'playwright';
 import { chromium as engine } from 'playwright';
 import { afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { relay } from '../../adapters/relay/relay.js';
+import { relay } from '../../adapters/node/relay/relay.js';
 import { freeAddresses } from '../free-addresses.js';
 import { chromium } from './chromium.js';
 

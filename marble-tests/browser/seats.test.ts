@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 import type { Browser, Page } from 'playwright';
 import { chromium as engine } from 'playwright';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { until } from '../cluster/cluster.js';
+import { until } from '../clusters/processes/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { chromium } from './chromium.js';
 

@@ -2,8 +2,8 @@
 import type { Browser } from 'playwright';
 import { chromium as driver } from 'playwright';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { makeCertificates } from '../../adapters/cli/certs-command.js';
-import { cleanUp, Run, temporaryFolder } from '../cluster/cluster.js';
+import { makeCertificates } from '../../adapters/tools/cli/cluster/certs-command.js';
+import { cleanUp, Run, temporaryFolder } from '../clusters/processes/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { chromium } from './chromium.js';
 

@@ -1,5 +1,5 @@
 /** The script of a page that uses the key-value store. Tests call it by way of `openStore`. */
-import { keyValueClient } from '../../adapters/key-value/client.js';
+import { keyValueClient } from '../../adapters/data/key-value/client.js';
 import { RequestError } from '../../adapters/errors.js';
 
 export interface StorePage {

@@ -2,7 +2,7 @@
 import { act, createElement as h, startTransition, StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Refused, useRecovery, useSuspenseQuery } from '../../adapters/app/client/react.js';
+import { Refused, useRecovery, useSuspenseQuery } from '../../adapters/data/app/client/react.js';
 import { Boundary, fakeApi, mount, pass, useFakeTimers } from './mount.js';
 
 /** One component that reads a query for each letter. */
@@ -71,7 +71,7 @@ it.each(['before', 'after'])('throws an error %s the first value, and retries', 
   expect(await textAfter(() => source('a').next(2))).toBe('2');
 });
 
-const secondCopy = '/adapters/app/client/hooks/use-recovery.ts?copy';
+const secondCopy = '/adapters/data/app/client/hooks/use-recovery.ts?copy';
 
 it.each([
   ['the same copy', { useRecovery }],

@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import type { Page } from 'playwright';
 import { chromium as browserType } from 'playwright';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import { cleanUp, freePorts, temporaryFolder } from '../cluster/cluster.js';
+import { cleanUp, freePorts, temporaryFolder } from '../clusters/processes/cluster.js';
 import { chromium } from './chromium.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));

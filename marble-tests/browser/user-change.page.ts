@@ -2,17 +2,17 @@
 import { act } from 'react';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import type { Api } from '../../adapters/app/client/api.js';
+import type { Api } from '../../adapters/data/app/client/api.js';
 import {
   useCommand,
   useLastValue,
   usePagedQuery,
   usePreloadedQuery,
   useQuery,
-} from '../../adapters/app/client/react.js';
-import { defineApp, Refused, table } from '../../adapters/app/index.js';
-import { AppCluster } from '../../adapters/testing/app-cluster.js';
-import { pageWithLogin } from '../app/changing-user.js';
+} from '../../adapters/data/app/client/react.js';
+import { defineApp, Refused, table } from '../../adapters/data/app/index.js';
+import { AppCluster } from '../../adapters/tools/testing/app-cluster.js';
+import { pageWithLogin } from '../data/app/changing-user.js';
 import { mount, pass, useFakeTimers } from './mount.js';
 
 const { app, command, query } = defineApp({ user: z.string(), tables: { none: table(z.null()) } });

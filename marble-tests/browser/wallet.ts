@@ -1,9 +1,9 @@
 /** An app with long keys, many fields and much pending work, for the tests of the dashboard. */
 import { onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { defineApp, Refused, table } from '../../adapters/app/index.js';
-import { startApp } from '../../adapters/app/node.js';
-import { newFolder } from '../app/served.js';
+import { defineApp, Refused, table } from '../../adapters/data/app/index.js';
+import { startApp } from '../../adapters/data/app/node.js';
+import { newFolder } from '../data/app/served.js';
 import { freeAddresses } from '../free-addresses.js';
 
 const iban = 'DE89370400440532013000';

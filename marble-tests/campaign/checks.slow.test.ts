@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
+import { cleanUp, temporaryFolder } from '../clusters/processes/cluster.js';
 
 const { runCampaign } = (await import(new URL('run.mjs', import.meta.url).href)) as {
   runCampaign: (parts: object, options: object) => Promise<{ command: string; log: string }[]>;

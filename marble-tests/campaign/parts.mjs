@@ -24,13 +24,13 @@ const restOf = (suite) =>
     .map((file) => `${fresh} ${vitest(`--mode ${suite} ${file}`)}`);
 
 /** The tests in this folder need Go, so only their own part runs them. */
-const porcupine = 'marble-tests/linearizability/porcupine';
+const porcupine = 'marble-tests/tools/linearizability/porcupine';
 
 /** This test takes 15 minutes, so only its own part runs it, in shares. */
-const fiveNodes = 'marble-tests/progress/five-nodes.campaign.test.ts';
+const fiveNodes = 'marble-tests/clusters/progress/five-nodes.campaign.test.ts';
 
 /** These tests run real processes for minutes, so only their own part runs them. */
-const slowClusters = 'marble-tests/progress/real-';
+const slowClusters = 'marble-tests/clusters/progress/real-';
 
 const excluded = `--exclude '${porcupine}/**' --exclude ${fiveNodes} --exclude '${slowClusters}*'`;
 
@@ -50,7 +50,9 @@ export const parts = {
   },
   deployment: {
     about: 'simulated deployments',
-    jobs: testsOf('deployment').map((file) => `${fresh} ${vitest(`--mode deployment ${file}`)}`),
+    jobs: testsOf('clusters/deployment').map(
+      (file) => `${fresh} ${vitest(`--mode deployment ${file}`)}`,
+    ),
   },
   exhaustive: {
     about: 'every order of events in the core, within larger bounds',
@@ -105,7 +107,9 @@ export const parts = {
   'real-disks': {
     about: 'power losses and full disks on ext4 in image files, as root',
     lacks: lacksForImages,
-    jobs: shares(4).map((share) => `${fresh} RXRAFT_SHARE=${share} marble-tests/real-disks/run`),
+    jobs: shares(4).map(
+      (share) => `${fresh} RXRAFT_SHARE=${share} marble-tests/clusters/real-disks/run`,
+    ),
   },
   cluster: {
     about: "all tests with real processes, and Keyv's own suite",
@@ -113,7 +117,7 @@ export const parts = {
   },
   'slow-clusters': {
     about: 'real processes on slow links and disks',
-    jobs: testsOf('progress')
+    jobs: testsOf('clusters/progress')
       .filter((file) => file.startsWith(slowClusters))
       .map((file) => vitest(file)),
   },

@@ -11,7 +11,7 @@ import type { Context } from 'rxjs-marbles';
 import { describe, expect, it, vi } from 'vitest';
 import type { ClockOptions } from '../../adapters/clock/clock.js';
 import { clock } from '../../adapters/clock/clock.js';
-import { clockAcceptance } from '../../adapters/testing/clock-acceptance.js';
+import { clockAcceptance } from '../../adapters/tools/testing/clock-acceptance.js';
 import type { ClockAction, Role } from '../../lib/action.js';
 import { ConfigError } from '../../lib/config.js';
 import type { ClockInput } from '../../lib/input.js';

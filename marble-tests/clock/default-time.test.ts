@@ -6,7 +6,7 @@ import { clock, turnScheduler } from '../../adapters/clock/index.js';
 import { valueCodec } from '../../adapters/codec/index.js';
 import { channelNetwork } from '../../adapters/network/channel/channel-network.js';
 import { subjectChannel } from '../../adapters/network/channel/subject-channel.js';
-import { customReplica } from '../../adapters/reducer/custom-replica.js';
+import { customReplica } from '../../adapters/node/reducer/custom-replica.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import { memoryStore } from '../../adapters/storage/memory-store.js';
 import { loop, raft, selectRole } from '../../lib/index.js';

@@ -6,7 +6,7 @@ import { clock } from '../../adapters/clock/clock.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import { latency, memoryNetwork } from '../../adapters/network/memory-network.js';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import { randomOf } from '../../adapters/testing/storage-model.js';
+import { randomOf } from '../../adapters/tools/testing/storage-model.js';
 import { loop } from '../../lib/loop.js';
 import { raft } from '../../lib/raft.js';
 import { advance } from '../stepped-time.js';

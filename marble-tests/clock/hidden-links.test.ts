@@ -2,20 +2,20 @@
 import { Subject } from 'rxjs';
 import type { Subscription } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { connect } from '../../adapters/app/client/connect.js';
+import { connect } from '../../adapters/data/app/client/connect.js';
 import { ticks } from '../../adapters/clock/ticks.js';
 import { turnScheduler } from '../../adapters/clock/turn-scheduler.js';
-import { watchThroughReconnects } from '../../adapters/key-value/watch-client.js';
+import { watchThroughReconnects } from '../../adapters/data/key-value/watch-client.js';
 import {
   subjectChannel,
   webSocketChannel,
 } from '../../adapters/network/channel/channel-network.js';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import { Presence } from '../../adapters/room/presence.js';
-import { room } from '../../adapters/room/room.js';
-import type { WebSocketClass } from '../../adapters/rpc/connection.js';
-import { webDialer } from '../../adapters/rpc/connection.js';
-import { RpcClient } from '../../adapters/rpc/client.js';
+import { nodeProtocol } from '../../adapters/node/replica/protocol.js';
+import { Presence } from '../../adapters/node/room/presence.js';
+import { room } from '../../adapters/node/room/room.js';
+import type { WebSocketClass } from '../../adapters/node/rpc/connection.js';
+import { webDialer } from '../../adapters/node/rpc/connection.js';
+import { RpcClient } from '../../adapters/node/rpc/client.js';
 import { memoryStore } from '../../adapters/storage/memory-store.js';
 import { pass } from '../stepped-time.js';
 

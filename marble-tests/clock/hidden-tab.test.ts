@@ -13,7 +13,7 @@ import { pageHidden, withoutCandidacy } from '../../adapters/clock/hidden-tab.js
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import { memoryNetwork } from '../../adapters/network/memory-network.js';
 import { memoryStore } from '../../adapters/storage/memory-store.js';
-import { clockAcceptance } from '../../adapters/testing/clock-acceptance.js';
+import { clockAcceptance } from '../../adapters/tools/testing/clock-acceptance.js';
 import type { ClockAction, Role } from '../../lib/action.js';
 import type { ClockInput } from '../../lib/input.js';
 import { loop } from '../../lib/loop.js';

@@ -3,7 +3,7 @@ import { of, VirtualTimeScheduler } from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
 import type { MockInstance } from 'vitest';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { lineOf } from '../../adapters/cli/node-process.js';
+import { lineOf } from '../../adapters/tools/cli/serve/node-process.js';
 import { clock } from '../../adapters/clock/clock.js';
 import { patienceAdvice, warnOfPatience } from '../../adapters/clock/patience-warning.js';
 import type { ClockAction } from '../../lib/action.js';

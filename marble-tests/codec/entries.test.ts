@@ -16,7 +16,7 @@ import {
   nothing,
   randomWrite,
   applyWrite,
-} from '../../adapters/testing/storage-model.js';
+} from '../../adapters/tools/testing/storage-model.js';
 import { clusterOf } from '../../lib/cluster-config.js';
 import type { LogEntries } from '../../lib/entries.js';
 import { emptyEntries, entriesOf } from '../../lib/entries.js';

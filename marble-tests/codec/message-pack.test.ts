@@ -3,8 +3,8 @@
  */
 import { Packr, Unpackr } from 'msgpackr';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { decodeRequests, encodeBatch } from '../../adapters/rpc/protocol.js';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
+import { decodeRequests, encodeBatch } from '../../adapters/node/rpc/protocol.js';
+import { nodeProtocol } from '../../adapters/node/replica/protocol.js';
 import { DecodeError, unpack } from '../../adapters/codec/message-pack.js';
 
 const million = 1_000_000;

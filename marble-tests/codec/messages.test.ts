@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import type { Codec } from '../../adapters/codec/values.js';
 import { byteCodec, DecodeError, valueCodec } from '../../adapters/codec/values.js';
 import { messageCodec } from '../../adapters/codec/messages.js';
-import { call } from '../../adapters/testing/alphabet.js';
+import { call } from '../../adapters/tools/testing/alphabet.js';
 import type { LogEntries, LogEntry } from '../../lib/entries.js';
 import { emptyEntries, entriesOf } from '../../lib/entries.js';
 import type { AppendEntriesCall, Message } from '../../lib/message.js';

@@ -6,10 +6,10 @@ import { betterAuth } from 'better-auth';
 import { expect, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { z } from 'zod';
-import type { ServerFrame } from '../../adapters/app/wire/frames.js';
-import { cron, defineApp, table } from '../../adapters/app/index.js';
-import { startApp } from '../../adapters/app/node.js';
-import { defineLogin } from '../../adapters/app/auth/index.js';
+import type { ServerFrame } from '../../adapters/data/app/wire/frames.js';
+import { cron, defineApp, table } from '../../adapters/data/app/index.js';
+import { startApp } from '../../adapters/data/app/node.js';
+import { defineLogin } from '../../adapters/data/app/auth/index.js';
 import { dayMs, optionsOf, type Sample, setClock, writtenAt } from './samples.js';
 
 interface Member {

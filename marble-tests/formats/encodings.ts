@@ -1,12 +1,12 @@
 /** Fixed values in the formats that nodes store or exchange, as base64. */
 import { List } from 'immutable';
-import { cancelCall } from '../../adapters/app/wire/frames.js';
-import { encodeBatch, encodeOutcomes } from '../../adapters/app/leader/calls.js';
+import { cancelCall } from '../../adapters/data/app/wire/frames.js';
+import { encodeBatch, encodeOutcomes } from '../../adapters/data/app/leader/commands/calls.js';
 import { seal, stateCodec } from '../../adapters/codec/state-codec.js';
 import { valueCodec } from '../../adapters/codec/values.js';
-import { keyValueMachine } from '../../adapters/key-value/machine.js';
-import { packBatch } from '../../adapters/replica/requests/command-log.js';
-import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
+import { keyValueMachine } from '../../adapters/data/key-value/machine.js';
+import { packBatch } from '../../adapters/node/replica/requests/command-log.js';
+import { ReplicatedState } from '../../adapters/node/replica/state/replicated-state.js';
 import type { LoggedFile } from '../../adapters/storage/disk/log-blocks.js';
 import { packBlock } from '../../adapters/storage/disk/log-blocks.js';
 import { RecordBuilder } from '../../adapters/storage/disk/log-record.js';

@@ -10,11 +10,11 @@ import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { loop, raft } from '../../lib/index.js';
 import { clock } from '../../adapters/clock/clock.js';
 import { byteCodec, valueCodec } from '../../adapters/codec/values.js';
-import { customReplica } from '../../adapters/reducer/custom-replica.js';
-import { replica } from '../../adapters/reducer/replica.js';
+import { customReplica } from '../../adapters/node/reducer/custom-replica.js';
+import { replica } from '../../adapters/node/reducer/replica.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import { diskStore } from '../../adapters/storage/disk/disk-store.js';
-import { cleanUp, Run, temporaryFolder, untilReady } from '../cluster/cluster.js';
+import { cleanUp, Run, temporaryFolder, untilReady } from '../clusters/processes/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { fromBase64, Records } from './records.js';
 

@@ -9,10 +9,10 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import { connect } from '../../adapters/rpc/node-connection.js';
-import { receiveBackup, withBackup } from '../../adapters/server/backup.js';
-import { writeNewCluster } from '../../adapters/server/new-cluster.js';
+import { nodeProtocol } from '../../adapters/node/replica/protocol.js';
+import { connect } from '../../adapters/node/rpc/node-connection.js';
+import { receiveBackup, withBackup } from '../../adapters/node/server/backup.js';
+import { writeNewCluster } from '../../adapters/node/server/new-cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { releaseCommits } from '../releases/published.js';
 import type { Sample } from './samples.js';

@@ -7,8 +7,8 @@ import { openDB } from 'idb';
 import { filter, firstValueFrom, Subject, Subscription } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { subjectChannel } from '../../adapters/network/channel/channel-network.js';
-import type { Room, RoomStatus } from '../../adapters/room/room.js';
-import { room } from '../../adapters/room/room.js';
+import type { Room, RoomStatus } from '../../adapters/node/room/room.js';
+import { room } from '../../adapters/node/room/room.js';
 import { fakeLocks } from '../storage/fake-locks.js';
 import { base64, fromBase64, Records, releasesWithout } from './records.js';
 

@@ -5,10 +5,10 @@ import type { AddressInfo } from 'node:net';
 import { expect, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { z } from 'zod';
-import { defineApp, table } from '../../adapters/app/index.js';
-import { startApp } from '../../adapters/app/node.js';
-import { keyValueNode } from '../../adapters/key-value/embedded.js';
-import { replica } from '../../adapters/reducer/replica.js';
+import { defineApp, table } from '../../adapters/data/app/index.js';
+import { startApp } from '../../adapters/data/app/node.js';
+import { keyValueNode } from '../../adapters/data/key-value/embedded.js';
+import { replica } from '../../adapters/node/reducer/replica.js';
 
 export type Sample = (
   folder: string,

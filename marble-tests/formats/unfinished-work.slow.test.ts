@@ -6,10 +6,10 @@
 import { betterAuth } from 'better-auth';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { defineLogin } from '../../adapters/app/auth/index.js';
-import { defineApp, migration, Refused, table } from '../../adapters/app/index.js';
-import { startApp } from '../../adapters/app/node.js';
-import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
+import { defineLogin } from '../../adapters/data/app/auth/index.js';
+import { defineApp, migration, Refused, table } from '../../adapters/data/app/index.js';
+import { startApp } from '../../adapters/data/app/node.js';
+import { cleanUp, temporaryFolder } from '../clusters/processes/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import type { Data } from './records.js';
 import { checkBackup, checkFolder, recordData, Records, releasesWithout } from './records.js';

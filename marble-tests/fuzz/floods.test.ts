@@ -3,10 +3,10 @@ import { request as plainRequest } from 'node:http';
 import { request as tlsRequest } from 'node:https';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { askNode, askStatus } from '../../adapters/server/ask-node.js';
-import { Certificates } from '../../adapters/server/security/certificates.js';
+import { askNode, askStatus } from '../../adapters/node/server/ask-node.js';
+import { Certificates } from '../../adapters/node/server/security/certificates.js';
 import { attack, floods } from '../../bench/flood/floods.js';
-import { cleanUp, freePorts, Run, temporaryFolder, until } from '../cluster/cluster.js';
+import { cleanUp, freePorts, Run, temporaryFolder, until } from '../clusters/processes/cluster.js';
 
 const folder = temporaryFolder();
 const timeoutMs = 30_000;

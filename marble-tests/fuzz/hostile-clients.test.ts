@@ -6,17 +6,20 @@ import { connect as connectTcp } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { byteCodec } from '../../adapters/codec/values.js';
-import type { Answer } from '../../adapters/key-value/protocol.js';
+import type { Answer } from '../../adapters/data/key-value/protocol.js';
 import { messageCodec } from '../../adapters/codec/messages.js';
-import { decodeTransaction, isTransaction } from '../../adapters/store/transactions/encoding.js';
-import { release } from '../../adapters/replica/formats.js';
-import type { NodeRequest } from '../../adapters/replica/protocol.js';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import { decodeRequests } from '../../adapters/rpc/protocol.js';
-import { askStatus } from '../../adapters/server/ask-node.js';
-import { Random } from '../../adapters/testing/simulation/faults.js';
-import { cleanUp, freePorts, type Run, until } from '../cluster/cluster.js';
-import { get, LoadClient, put } from '../cluster/load.js';
+import {
+  decodeTransaction,
+  isTransaction,
+} from '../../adapters/data/store/transactions/encoding.js';
+import { release } from '../../adapters/node/replica/formats.js';
+import type { NodeRequest } from '../../adapters/node/replica/protocol.js';
+import { nodeProtocol } from '../../adapters/node/replica/protocol.js';
+import { decodeRequests } from '../../adapters/node/rpc/protocol.js';
+import { askStatus } from '../../adapters/node/server/ask-node.js';
+import { Random } from '../../adapters/tools/testing/simulation/faults.js';
+import { cleanUp, freePorts, type Run, until } from '../clusters/processes/cluster.js';
+import { get, LoadClient, put } from '../clusters/processes/load.js';
 import type { FuzzTarget } from './target.js';
 import { answersTarget, requestsTarget } from './targets/clients.js';
 import { handshakeTarget } from './targets/handshake.js';
@@ -24,7 +27,7 @@ import { messagesTarget } from './targets/messages.js';
 import { snapshotsTarget } from './targets/snapshots.js';
 import { mutateBytes, mutateText } from './mutate.js';
 import { seed } from '../search.js';
-import { NodeProcess } from '../cluster/nodes.js';
+import { NodeProcess } from '../clusters/processes/nodes.js';
 
 const total = Number(process.env['RXRAFT_FUZZ_INPUTS'] ?? 2_000_000);
 /** Each uses seven sockets, which is thousands of times slower than a function call. */

@@ -10,11 +10,11 @@ import {
 import { clock } from '../../adapters/clock/clock.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import { Random } from '../../adapters/testing/simulation/faults.js';
+import { Random } from '../../adapters/tools/testing/simulation/faults.js';
 import { turnScheduler } from '../../adapters/clock/turn-scheduler.js';
 import { loop } from '../../lib/loop.js';
 import { raft } from '../../lib/raft.js';
-import { until } from '../cluster/cluster.js';
+import { until } from '../clusters/processes/cluster.js';
 import { memoryInUse } from '../memory.js';
 import { cluster, codecs, invalidFrames, initialVoters } from './hostile-tab.js';
 import { seed } from '../search.js';

@@ -3,7 +3,7 @@ import { frameOf } from '../../adapters/network/channel/frames.js';
 import { unpackSnapshot } from '../../adapters/codec/entries.js';
 import { valueCodec } from '../../adapters/codec/values.js';
 import { messageCodec } from '../../adapters/codec/messages.js';
-import type { Random } from '../../adapters/testing/simulation/faults.js';
+import type { Random } from '../../adapters/tools/testing/simulation/faults.js';
 import { channelTarget } from './targets/channel.js';
 import { messagesTarget } from './targets/messages.js';
 import { snapshotsTarget } from './targets/snapshots.js';

@@ -4,8 +4,8 @@ import type { RequestOptions } from 'node:http';
 import { request } from 'node:http';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
-import { Random } from '../../adapters/testing/simulation/faults.js';
-import { cleanUp, freePorts, Run, temporaryFolder } from '../cluster/cluster.js';
+import { Random } from '../../adapters/tools/testing/simulation/faults.js';
+import { cleanUp, freePorts, Run, temporaryFolder } from '../clusters/processes/cluster.js';
 import { seed } from '../search.js';
 
 const total = Number(process.env['RXRAFT_FUZZ_INPUTS'] ?? 2_000_000);

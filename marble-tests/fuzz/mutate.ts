@@ -1,5 +1,5 @@
 /** Mutates bytes blindly, and values along their structure. */
-import type { Random } from '../../adapters/testing/simulation/faults.js';
+import type { Random } from '../../adapters/tools/testing/simulation/faults.js';
 import { numbers, texts, tokens, values } from './dictionary.js';
 
 /** Flips, cuts, duplicates, inserts or overwrites bytes, one to four times. */

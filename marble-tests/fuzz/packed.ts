@@ -1,6 +1,6 @@
 /** MessagePack frames, mutated as values and as bytes. */
 import { Packr } from 'msgpackr';
-import type { Random } from '../../adapters/testing/simulation/faults.js';
+import type { Random } from '../../adapters/tools/testing/simulation/faults.js';
 import { mutateBytes, mutateValue } from './mutate.js';
 
 const packr = new Packr({ useRecords: false, useBigIntExtension: true, structuredClone: false });

@@ -1,5 +1,5 @@
 /** Runs a target with inputs from a seed, counts the outcomes, and measures the heap. */
-import { Random } from '../../adapters/testing/simulation/faults.js';
+import { Random } from '../../adapters/tools/testing/simulation/faults.js';
 import { memoryInUse } from '../memory.js';
 import type { FuzzTarget, Outcome } from './target.js';
 

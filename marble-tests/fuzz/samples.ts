@@ -1,10 +1,10 @@
 /** Valid messages, which the fuzzer mutates. */
-import { keyValueMachine } from '../../adapters/key-value/machine.js';
-import { Store } from '../../adapters/store/store.js';
-import { encodeTransaction } from '../../adapters/store/transactions/encoding.js';
-import type { Operation } from '../../adapters/store/transactions/transaction.js';
+import { keyValueMachine } from '../../adapters/data/key-value/machine.js';
+import { Store } from '../../adapters/data/store/store.js';
+import { encodeTransaction } from '../../adapters/data/store/transactions/encoding.js';
+import type { Operation } from '../../adapters/data/store/transactions/transaction.js';
 import { inlineSnapshots, writeSnapshot } from '../../adapters/codec/snapshot-store.js';
-import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
+import { ReplicatedState } from '../../adapters/node/replica/state/replicated-state.js';
 import type { Message } from '../../lib/message.js';
 import type { Snapshot } from '../../lib/snapshot.js';
 import type { Bytes } from './core.js';

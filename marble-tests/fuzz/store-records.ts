@@ -3,7 +3,7 @@ import { Unpackr } from 'msgpackr';
 import { byteCodec, validateValue } from '../../adapters/codec/values.js';
 import { LogWriter } from '../../adapters/storage/log-writer.js';
 import * as records from '../../adapters/storage/records.js';
-import type { Random } from '../../adapters/testing/simulation/faults.js';
+import type { Random } from '../../adapters/tools/testing/simulation/faults.js';
 import { entriesOf, truncate } from '../../lib/entries.js';
 import { entries } from './core.js';
 import type { FuzzTarget } from './target.js';

@@ -2,7 +2,7 @@
  * A target is a function that receives untrusted bytes, texts or values. To add one, add a file to
  * `targets` and a line to `targets/index.ts`.
  */
-import type { Random } from '../../adapters/testing/simulation/faults.js';
+import type { Random } from '../../adapters/tools/testing/simulation/faults.js';
 
 /** Refused inputs must not change anything. */
 export type Outcome = 'accepted' | 'refused';

@@ -1,7 +1,7 @@
 /** Changes each field of each line of a trace. The model must reject nearly all changes. */
 import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { Random } from '../../adapters/testing/simulation/faults.js';
+import { Random } from '../../adapters/tools/testing/simulation/faults.js';
 import type { Line } from '../trace/line.js';
 import { broken, replaced, runs } from '../trace/tampering.js';
 

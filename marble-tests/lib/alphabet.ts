@@ -2,7 +2,13 @@
 import type { MonoTypeOperatorFunction } from 'rxjs';
 import type { Action, Input, Message, PreVoteCall, RaftConfig } from '../../lib/index.js';
 import { Node, ofType } from '../../lib/index.js';
-import { persisted, preVote, received, timedOut, vote } from '../../adapters/testing/alphabet.js';
+import {
+  persisted,
+  preVote,
+  received,
+  timedOut,
+  vote,
+} from '../../adapters/tools/testing/alphabet.js';
 
 export {
   abc,
@@ -46,7 +52,7 @@ export {
   readReady,
   readRefused,
   dropped,
-} from '../../adapters/testing/alphabet.js';
+} from '../../adapters/tools/testing/alphabet.js';
 
 export type TestInput = Input<string, string>;
 export type TestAction = Action<string, string>;

@@ -1,6 +1,6 @@
 /** `lostPosition`: what a node may do in elections after its disk was lost. */
 import { describe, expect, it } from 'vitest';
-import { Random } from '../../adapters/testing/simulation/faults.js';
+import { Random } from '../../adapters/tools/testing/simulation/faults.js';
 import {
   at,
   call,

@@ -2,8 +2,8 @@
  * Runs the simulator on a copy of the sources with a planted bug. It is a process of its own,
  * because the bug may cause an endless loop or end the process.
  */
-import { simulate } from '../../adapters/testing/simulation/simulate.js';
-import { Violation } from '../../adapters/testing/simulation/violation.js';
+import { simulate } from '../../adapters/tools/testing/simulation/simulate.js';
+import { Violation } from '../../adapters/tools/testing/simulation/violation.js';
 import type { Mutant } from './mutant.js';
 
 /** How the simulator found a planted bug. */
@@ -30,11 +30,11 @@ const isApp = scenario !== null && typeof scenario === 'object' && 'app' in scen
 const isStore = scenario !== null && typeof scenario === 'object' && 'store' in scenario;
 const isShop = scenario !== null && typeof scenario === 'object' && 'shop' in scenario;
 const isHold = scenario !== null && typeof scenario === 'object' && 'hold' in scenario;
-const deployment = scenario && (await import('../deployment/scenarios.js'));
-const app = isApp ? await import('../deployment/app-scenarios.js') : null;
-const store = isStore ? await import('../deployment/store-scenarios.js') : null;
-const shop = isShop ? await import('../deployment/shop-scenarios.js') : null;
-const holds = isHold ? await import('../deployment/hold-scenarios.js') : null;
+const deployment = scenario && (await import('../clusters/deployment/scenarios.js'));
+const app = isApp ? await import('../clusters/deployment/app-scenarios.js') : null;
+const store = isStore ? await import('../clusters/deployment/store-scenarios.js') : null;
+const shop = isShop ? await import('../clusters/deployment/shop-scenarios.js') : null;
+const holds = isHold ? await import('../clusters/deployment/hold-scenarios.js') : null;
 
 async function hunt(seeds: number): Promise<Catch | null> {
   for (let seed = 1; seed <= seeds; seed += 1) {

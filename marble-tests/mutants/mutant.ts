@@ -1,9 +1,9 @@
 /** A planted bug: a small change of the source, and how it must be found. */
-import type { AppScenario } from '../deployment/app-scenarios.js';
-import type { FaultGroup } from '../deployment/hold-scenarios.js';
-import type { Scenario } from '../deployment/scenarios.js';
-import type { ShopScenario } from '../deployment/shop-scenarios.js';
-import type { StoreScenario } from '../deployment/store-scenarios.js';
+import type { AppScenario } from '../clusters/deployment/app-scenarios.js';
+import type { FaultGroup } from '../clusters/deployment/hold-scenarios.js';
+import type { Scenario } from '../clusters/deployment/scenarios.js';
+import type { ShopScenario } from '../clusters/deployment/shop-scenarios.js';
+import type { StoreScenario } from '../clusters/deployment/store-scenarios.js';
 
 /** A test, by its file under `marble-tests` and its title. */
 export interface NamedTest {

@@ -10,7 +10,7 @@ vi.setConfig({ maxConcurrency: availableParallelism() });
 /** Copying all sources would take longer than the test. */
 const sources = [
   'lib',
-  'adapters/testing/alphabet.ts',
+  'adapters/tools/testing/alphabet.ts',
   'marble-tests/marbles.ts',
   'marble-tests/lib/alphabet.ts',
   'marble-tests/paper',

@@ -92,7 +92,9 @@ export class Workshop {
 
   /** Writes the unchanged sources as JavaScript. Only the simulator needs them. */
   private writeBase(): void {
-    const tests = ['mutants', 'deployment', 'key-value'].map((name) => join('marble-tests', name));
+    const tests = ['mutants', 'clusters/deployment', 'data/key-value'].map((name) =>
+      join('marble-tests', name),
+    );
     for (const folder of ['lib', 'adapters', ...tests]) {
       for (const name of readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })) {
         if (!name.endsWith('.ts') || name.endsWith('.test.ts')) continue;
@@ -100,7 +102,7 @@ export class Workshop {
         writeScript(this.base, file, readFileSync(join(root, file), 'utf8'));
       }
     }
-    const simulated = "export * from '../../../marble-tests/deployment/page-file.js';";
+    const simulated = "export * from '../../../marble-tests/clusters/deployment/page-file.js';";
     writeScript(this.base, 'adapters/storage/disk/sqlite-file.ts', simulated);
     cpSync(join(root, 'package.json'), join(this.base, 'package.json'));
   }

@@ -11,7 +11,7 @@ import {
   subjectChannel,
   webSocketChannel,
 } from '../../adapters/network/channel/channel-network.js';
-import { relay } from '../../adapters/relay/relay.js';
+import { relay } from '../../adapters/node/relay/relay.js';
 import { clusterOf } from '../../lib/cluster-config.js';
 import type { Action } from './websocket-nodes.js';
 import { cleanups, cleanUp, until, vote } from './websocket-nodes.js';

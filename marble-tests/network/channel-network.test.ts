@@ -16,7 +16,7 @@ import {
 import { packSnapshot } from '../../adapters/codec/entries.js';
 import { byteCodec } from '../../adapters/codec/values.js';
 import { messageCodec } from '../../adapters/codec/messages.js';
-import { networkAcceptance } from '../../adapters/testing/network-acceptance.js';
+import { networkAcceptance } from '../../adapters/tools/testing/network-acceptance.js';
 import type { NetworkAction } from '../../lib/action.js';
 import { clusterOf } from '../../lib/cluster-config.js';
 import { entriesOf } from '../../lib/entries.js';

@@ -13,7 +13,7 @@ import {
   subjectChannel,
   webSocketChannel,
 } from '../../adapters/network/channel/channel-network.js';
-import { relay } from '../../adapters/relay/relay.js';
+import { relay } from '../../adapters/node/relay/relay.js';
 import type { NetworkAction } from '../../lib/action.js';
 import { ofType } from '../../lib/index.js';
 import { marbles } from '../marbles.js';

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { VirtualTimeScheduler } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { Backlog } from '../../adapters/network/websocket/backlog.js';
-import { at, call } from '../../adapters/testing/alphabet.js';
+import { at, call } from '../../adapters/tools/testing/alphabet.js';
 import { emptyEntries, entriesOf } from '../../lib/entries.js';
 import type { AppendEntriesCall } from '../../lib/message.js';
 import { cleanUp, fakeServer, open, pair, until, welcome } from './websocket-nodes.js';

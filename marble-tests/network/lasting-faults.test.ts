@@ -12,7 +12,7 @@ import type {
   TextSubject,
 } from '../../adapters/network/channel/channel-network.js';
 import { channelNetwork, subjectChannel } from '../../adapters/network/channel/channel-network.js';
-import { relay } from '../../adapters/relay/relay.js';
+import { relay } from '../../adapters/node/relay/relay.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import { memoryStore } from '../../adapters/storage/memory-store.js';
 import { clusterOf, loop, ofType, raft } from '../../lib/index.js';

@@ -11,7 +11,7 @@ import {
   partition,
   reordering,
 } from '../../adapters/network/memory-network.js';
-import { networkAcceptance } from '../../adapters/testing/network-acceptance.js';
+import { networkAcceptance } from '../../adapters/tools/testing/network-acceptance.js';
 import type { NetworkAction } from '../../lib/action.js';
 import { clusterOf } from '../../lib/cluster-config.js';
 import { entriesOf } from '../../lib/entries.js';

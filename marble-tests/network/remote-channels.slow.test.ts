@@ -16,7 +16,7 @@ import {
 } from '../../adapters/network/channel/channel-network.js';
 import { PartReader } from '../../adapters/network/channel/parts.js';
 import { PieceReader, piecesOf } from '../../adapters/network/channel/text-frames.js';
-import { networkAcceptance } from '../../adapters/testing/network-acceptance.js';
+import { networkAcceptance } from '../../adapters/tools/testing/network-acceptance.js';
 import type { NetworkAction, NetworkInput } from '../../lib/index.js';
 import { clusterOf, entriesOf } from '../../lib/index.js';
 import { advance } from '../stepped-time.js';

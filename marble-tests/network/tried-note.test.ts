@@ -2,12 +2,12 @@
 import { Subject } from 'rxjs';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { decodeNote, encodeNote, withNote } from '../../adapters/network/tried-note.js';
-import { at, call, commandsAfter, vote } from '../../adapters/testing/alphabet.js';
+import { at, call, commandsAfter, vote } from '../../adapters/tools/testing/alphabet.js';
 import { validateNodeId } from '../../lib/cluster-config.js';
 import type { AppendEntriesCall, Message, NetworkAction } from '../../lib/index.js';
 import { entriesOf } from '../../lib/index.js';
-import type { Connect } from '../compose/parts.js';
-import { composable } from '../compose/parts.js';
+import type { Connect } from '../clusters/compose/parts.js';
+import { composable } from '../clusters/compose/parts.js';
 import { cleanUp, Client, codec, Node, open, pair, until } from './websocket-nodes.js';
 
 afterEach(cleanUp);

@@ -6,7 +6,7 @@ import { createServer as createRawServer, type Socket } from 'node:net';
 import { Subject, throwError, VirtualTimeScheduler } from 'rxjs';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { WebSocket } from 'ws';
-import { networkAcceptance } from '../../adapters/testing/network-acceptance.js';
+import { networkAcceptance } from '../../adapters/tools/testing/network-acceptance.js';
 import type { NetworkEvent } from '../../adapters/network/websocket/websocket-network.js';
 import { acceptPeers } from '../../adapters/network/websocket/websocket-network.js';
 import { memoryInUse } from '../memory.js';

@@ -10,11 +10,11 @@ import type { Observable } from 'rxjs';
 import { filter, firstValueFrom } from 'rxjs';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
-import type { AppClient } from '../../adapters/app/client/connect.js';
-import type { App, Procedure } from '../../adapters/app/index.js';
-import type { AppNode } from '../../adapters/app/node.js';
-import { startApp } from '../../adapters/app/node.js';
-import { AppCluster } from '../../adapters/testing/index.js';
+import type { AppClient } from '../../adapters/data/app/client/connect.js';
+import type { App, Procedure } from '../../adapters/data/app/index.js';
+import type { AppNode } from '../../adapters/data/app/node.js';
+import { startApp } from '../../adapters/data/app/node.js';
+import { AppCluster } from '../../adapters/tools/testing/index.js';
 import { freeAddresses } from '../free-addresses.js';
 import { errorsOf, Snippets } from '../snippets.js';
 

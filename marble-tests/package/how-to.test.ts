@@ -1,6 +1,6 @@
 /** Compiles examples/shop against the built package. The tests in `how-to/` run them. */
 import { expect, it, onTestFinished } from 'vitest';
-import { exampleFile, shapePrograms } from '../how-to/page.js';
+import { exampleFile, shapePrograms } from '../data/how-to/page.js';
 import { errorsOf, Snippets } from '../snippets.js';
 
 it('compiles each how-to, and each deploy of the change of shape', () => {

@@ -2,10 +2,10 @@
 import type { Observable } from 'rxjs';
 import { mergeMap, Subject, throwError, timer } from 'rxjs';
 import { afterAll, describe, expect, it } from 'vitest';
-import { whileLeader } from '../../adapters/recipes/while-leader.js';
-import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';
+import { whileLeader } from '../../adapters/node/recipes/while-leader.js';
+import { ReplicaCluster } from '../../adapters/tools/testing/replica-cluster.js';
 import { marbles } from '../marbles.js';
-import { loops, timing } from '../recipes/loops.js';
+import { loops, timing } from '../node/recipes/loops.js';
 import { errorsOf, Snippets } from '../snippets.js';
 
 interface Order {

@@ -2,10 +2,10 @@
 import type { Server } from 'node:http';
 import { firstValueFrom } from 'rxjs';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
-import type { App, Procedure } from '../../adapters/app/index.js';
-import { AppCluster } from '../../adapters/testing/index.js';
-import { loginGuide } from '../app/login-guide.js';
-import { newFolder, PlainPage } from '../app/served.js';
+import type { App, Procedure } from '../../adapters/data/app/index.js';
+import { AppCluster } from '../../adapters/tools/testing/index.js';
+import { loginGuide } from '../data/app/login-guide.js';
+import { newFolder, PlainPage } from '../data/app/served.js';
 import { freeAddresses } from '../free-addresses.js';
 import { errorsOf } from '../snippets.js';
 

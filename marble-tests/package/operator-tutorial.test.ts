@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
-import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
+import { cleanUp, temporaryFolder } from '../clusters/processes/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));

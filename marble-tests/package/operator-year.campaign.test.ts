@@ -8,8 +8,8 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import { relay } from '../../adapters/relay/relay.js';
-import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
+import { relay } from '../../adapters/node/relay/relay.js';
+import { cleanUp, temporaryFolder } from '../clusters/processes/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 

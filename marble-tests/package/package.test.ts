@@ -122,7 +122,7 @@ describe('the package', () => {
     const built = paths.filter((path) => /^dist\/.*\.[jt]s$/.test(path));
     const modules = built.filter((path) => !/^dist\/bundles\/|\.d\.ts$/.test(path));
     expect(modules).toEqual(['dist/adapters/cli/main.js']);
-    expect(built).not.toContain('dist/adapters/cli/main.d.ts');
+    expect(built).not.toContain('dist/adapters/tools/cli/main.d.ts');
     expect(built.filter((path) => read(path).includes('//# sourceMappingURL'))).toEqual([]);
   });
 

@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
-import type { App, Procedure } from '../../adapters/app/index.js';
-import { startApp } from '../../adapters/app/node.js';
+import type { App, Procedure } from '../../adapters/data/app/index.js';
+import { startApp } from '../../adapters/data/app/node.js';
 import { freeAddresses } from '../free-addresses.js';
 import { errorsOf, Snippets } from '../snippets.js';
 

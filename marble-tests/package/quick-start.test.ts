@@ -11,7 +11,7 @@ import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freeAddresses } from '../free-addresses.js';
-import { cleanUp, temporaryFolder, until } from '../cluster/cluster.js';
+import { cleanUp, temporaryFolder, until } from '../clusters/processes/cluster.js';
 import { isCampaign, sized } from '../search.js';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));

@@ -3,8 +3,8 @@ import type { FunctionComponent } from 'react';
 import { createElement } from 'react';
 import { renderToString } from 'react-dom/server';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import type { App, Procedure } from '../../adapters/app/index.js';
-import { AppCluster } from '../../adapters/testing/index.js';
+import type { App, Procedure } from '../../adapters/data/app/index.js';
+import { AppCluster } from '../../adapters/tools/testing/index.js';
 import { errorsOf, Snippets } from '../snippets.js';
 
 type Seats = App<App['user'], App['tables'], { hold: Procedure<'command', true> }>;

@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { program } from '../cluster/cluster.js';
+import { program } from '../clusters/processes/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 

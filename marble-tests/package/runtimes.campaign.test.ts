@@ -4,7 +4,7 @@ import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, it } from 'vitest';
-import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
+import { cleanUp, temporaryFolder } from '../clusters/processes/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));

@@ -164,8 +164,7 @@ describe('the package', () => {
       expect(sources('lib', 'adapters'), path).toContain(source);
     }
     for (const target of Object.values(manifest.bin)) {
-      const source = target.replace('./dist/', '').replace(/\.js$/, '.ts');
-      expect(read(source)).toMatch(/^#!\/usr\/bin\/env node\n/);
+      expect(read(target)).toMatch(/^#!\/usr\/bin\/env node\n/);
     }
   });
 });

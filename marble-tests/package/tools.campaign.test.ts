@@ -167,7 +167,7 @@ it('serves the dashboard from a bundle', async () => {
   await build({ stdin, outfile, bundle: true, platform: 'node' });
   const served = await node('server.cjs');
   for (const name of ['index.html', 'page.js', 'page.css']) {
-    const text = readFileSync(join(root, 'dist/adapters/server/dashboard/page', name), 'utf8');
+    const text = readFileSync(join(root, 'dist/adapters/node/server/dashboard/page', name), 'utf8');
     expect(served.includes(text), name).toBe(true);
   }
 });

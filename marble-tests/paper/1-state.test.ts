@@ -2,7 +2,7 @@
  * 0-a-first-cluster shows Raft from outside. From here on, each diagram shows one rule of the
  * paper.
  *
- * The rules in these files guarantee the five properties of Figure 3, which `../exhaustive` checks:
+ * The rules in these files guarantee the five properties of Figure 3, which `../clusters/exhaustive` checks:
  * a term has at most one leader; a leader only appends to its log; two logs with an entry of the
  * same index and term are equal up to it; each later leader has each committed entry; and no two
  * servers apply different entries at one index.
@@ -21,7 +21,7 @@
  * `pristine()` is a new server, and `persist(1, …)` is its first write.
  * The paper calls a request with its reply an RPC, a remote procedure call. Its names currentTerm
  * and votedFor are the newest term that a server knows, and its vote in that term.
- * `adapters/testing/alphabet.ts` defines all of these short names.
+ * `adapters/tools/testing/alphabet.ts` defines all of these short names.
  *
  * This file shows the box "State" of Figure 2: what a server must write to disk before it answers,
  * and what it may lose in a crash.

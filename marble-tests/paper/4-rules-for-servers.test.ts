@@ -5,7 +5,7 @@
  *
  * The operator has no clock. It asks for a timer with `setElectionTimeout`, and gets `timedOut`.
  * The clock adapter draws a random duration, so that candidates rarely split the vote: see "each
- * timeout is random" in adapters/testing/clock-acceptance.ts.
+ * timeout is random" in adapters/tools/testing/clock-acceptance.ts.
  *
  * Unlike in the paper, a server first asks whether a majority would vote for it, so that an
  * isolated server does not raise its term: see lib/pre-vote.test.ts. In the diagrams, `t` is the

@@ -1,6 +1,6 @@
 /** The public API equals its report, which `npm run api` rewrites. */
 import { afterEach, expect, it } from 'vitest';
-import { cleanUp } from '../cluster/cluster.js';
+import { cleanUp } from '../clusters/processes/cluster.js';
 import { reportOfBaseline } from './manual.js';
 import { framesOf } from './pages.js';
 import { flagsOf, routesOf } from './surface.js';

@@ -9,7 +9,7 @@ import {
   temporaryFolder,
   until,
   untilReady,
-} from '../cluster/cluster.js';
+} from '../clusters/processes/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { baseline, current, releasesWithRelay, type Version } from './versions.js';
 

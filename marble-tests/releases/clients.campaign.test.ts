@@ -2,8 +2,8 @@
 import { join } from 'node:path';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
-import { keyValueClient } from '../../adapters/key-value/client.js';
-import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
+import { keyValueClient } from '../../adapters/data/key-value/client.js';
+import { cleanUp, temporaryFolder } from '../clusters/processes/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { baseline, commandLine, current, second } from './versions.js';
 

@@ -1,6 +1,6 @@
 /** Clients of the baseline work with a cluster that this version has founded. */
 import { afterEach, expect, it, onTestFinished } from 'vitest';
-import { cleanUp } from '../cluster/cluster.js';
+import { cleanUp } from '../clusters/processes/cluster.js';
 import { baseline, current } from './versions.js';
 import { countDuring, expectCount, workloadsOf } from './workloads.js';
 

@@ -2,7 +2,7 @@
 import { cpSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { cleanUp, temporaryFolder, untilReady } from '../cluster/cluster.js';
+import { cleanUp, temporaryFolder, untilReady } from '../clusters/processes/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { expectOldKeys, putOldKeys } from './store-upgrade.js';
 import { commandLine, current, releases, second } from './versions.js';

@@ -1,7 +1,7 @@
 /** The triggers of 0.8 noted no defaults of other tables, and its reads had none of a schema. */
 import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
+import { cleanUp, temporaryFolder } from '../clusters/processes/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import type { Version } from './versions.js';
 import { baseline, current } from './versions.js';

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { filter, firstValueFrom, lastValueFrom, of, Subject } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { memoryNetwork } from '../../adapters/network/memory-network.js';
-import { at, entriesAfter, logOf } from '../../adapters/testing/alphabet.js';
+import { at, entriesAfter, logOf } from '../../adapters/tools/testing/alphabet.js';
 import type { RaftStatus, StorageAction } from '../../lib/index.js';
 import { Node } from '../../lib/node.js';
 import { freeAddresses } from '../free-addresses.js';

@@ -1,9 +1,9 @@
 /** Prints how long clusters of the baseline and of today take to replace a killed leader. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, expect, it } from 'vitest';
-import { clusterReport } from '../../adapters/cli/status.js';
-import { cleanUp, until } from '../cluster/cluster.js';
-import { Nodes } from '../cluster/nodes.js';
+import { clusterReport } from '../../adapters/tools/cli/cluster/status.js';
+import { cleanUp, until } from '../clusters/processes/cluster.js';
+import { Nodes } from '../clusters/processes/nodes.js';
 import { baseline, current, type Version } from './versions.js';
 
 afterEach(cleanUp);

@@ -1,7 +1,7 @@
 /** A counter that the code of release 0.1 writes. */
 import { expect } from 'vitest';
-import type { replica } from '../../adapters/reducer/replica.js';
-import { temporaryFolder } from '../cluster/cluster.js';
+import type { replica } from '../../adapters/node/reducer/replica.js';
+import { temporaryFolder } from '../clusters/processes/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { first } from './versions.js';
 

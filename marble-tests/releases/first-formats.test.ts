@@ -2,11 +2,11 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { DecodeError, pack } from '../../adapters/codec/message-pack.js';
-import { convertBatch, convertSnapshot } from '../../adapters/cli/migrate/formats.js';
-import { keyValueMachine } from '../../adapters/key-value/machine.js';
-import { Store } from '../../adapters/store/store.js';
-import { unpackBatch } from '../../adapters/replica/requests/command-log.js';
-import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
+import { convertBatch, convertSnapshot } from '../../adapters/tools/cli/migrate/formats.js';
+import { keyValueMachine } from '../../adapters/data/key-value/machine.js';
+import { Store } from '../../adapters/data/store/store.js';
+import { unpackBatch } from '../../adapters/node/replica/requests/command-log.js';
+import { ReplicatedState } from '../../adapters/node/replica/state/replicated-state.js';
 import { first } from './versions.js';
 
 interface OldState {

@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { filter, firstValueFrom } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { temporaryFolder, cleanUp } from '../cluster/cluster.js';
+import { temporaryFolder, cleanUp } from '../clusters/processes/cluster.js';
 import { partsOf } from './parts.js';
 import { baseline, current, type Version } from './versions.js';
 

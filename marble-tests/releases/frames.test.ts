@@ -3,10 +3,10 @@
  * time as on the baseline.
  */
 import { describe, expect, it } from 'vitest';
-import { Random } from '../../adapters/testing/simulation/faults.js';
+import { Random } from '../../adapters/tools/testing/simulation/faults.js';
 import type { Action } from '../../lib/index.js';
-import type { ClusterOptions, Product } from '../progress/cluster.js';
-import { Cluster } from '../progress/cluster.js';
+import type { ClusterOptions, Product } from '../clusters/progress/cluster.js';
+import { Cluster } from '../clusters/progress/cluster.js';
 import { seed, sized } from '../search.js';
 import type { Version } from './versions.js';
 import { baseline, current } from './versions.js';

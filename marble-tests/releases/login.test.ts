@@ -2,7 +2,7 @@
 import { betterAuth } from 'better-auth';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
+import { cleanUp, temporaryFolder } from '../clusters/processes/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import type { Version } from './versions.js';
 import { bothWays, current, releasesWithTriggers } from './versions.js';

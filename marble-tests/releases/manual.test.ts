@@ -6,7 +6,7 @@ import { execSync, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
-import { cleanUp } from '../cluster/cluster.js';
+import { cleanUp } from '../clusters/processes/cluster.js';
 import { compile, exportsOf } from './compiler.js';
 import { partsOf, readManual } from './manual.js';
 import { baselineNumber } from './published.js';

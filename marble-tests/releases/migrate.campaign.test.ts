@@ -3,8 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { chownSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
-import { migrate } from '../../adapters/cli/migrate/migrate.js';
-import { replica } from '../../adapters/reducer/replica.js';
+import { migrate } from '../../adapters/tools/cli/migrate/migrate.js';
+import { replica } from '../../adapters/node/reducer/replica.js';
 import {
   cleanUp,
   freePorts,
@@ -12,7 +12,7 @@ import {
   stopAll,
   temporaryFolder,
   untilReady,
-} from '../cluster/cluster.js';
+} from '../clusters/processes/cluster.js';
 import { expectCounted, oldCounter } from './first-counter.js';
 import { current, first } from './versions.js';
 

@@ -1,9 +1,9 @@
 /** Real nodes of releases before 0.8 meet nodes of this version. */
 import { afterEach, describe, expect, it } from 'vitest';
-import { clusterReport } from '../../adapters/cli/status.js';
-import { cleanUp, isReady, until } from '../cluster/cluster.js';
-import type { Nodes } from '../cluster/nodes.js';
-import { NodeProcess } from '../cluster/nodes.js';
+import { clusterReport } from '../../adapters/tools/cli/cluster/status.js';
+import { cleanUp, isReady, until } from '../clusters/processes/cluster.js';
+import type { Nodes } from '../clusters/processes/nodes.js';
+import { NodeProcess } from '../clusters/processes/nodes.js';
 import { freeAddresses } from '../free-addresses.js';
 import type { Version } from './versions.js';
 import { current, releases, second } from './versions.js';

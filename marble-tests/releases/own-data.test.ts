@@ -1,9 +1,9 @@
 /** Processes of `loop` lose, copy and mix their folders, while clients write. */
 import { cpSync, rmSync } from 'node:fs';
 import { afterEach, expect, it } from 'vitest';
-import type { Run } from '../cluster/cluster.js';
-import { cleanUp, temporaryFolder, untilReady } from '../cluster/cluster.js';
-import { NodeProcess } from '../cluster/nodes.js';
+import type { Run } from '../clusters/processes/cluster.js';
+import { cleanUp, temporaryFolder, untilReady } from '../clusters/processes/cluster.js';
+import { NodeProcess } from '../clusters/processes/nodes.js';
 import { freeAddresses } from '../free-addresses.js';
 import { baseline, current } from './versions.js';
 import { askAny, countDuring, expectCount, operatorWorkload as workload } from './workloads.js';

@@ -1,7 +1,7 @@
 /** A rolling upgrade in a cluster with a preferred node. */
 import { afterEach, expect, it } from 'vitest';
-import { clusterReport } from '../../adapters/cli/status.js';
-import { cleanUp, untilReady } from '../cluster/cluster.js';
+import { clusterReport } from '../../adapters/tools/cli/cluster/status.js';
+import { cleanUp, untilReady } from '../clusters/processes/cluster.js';
 import { baseline, current, type Version } from './versions.js';
 import { countDuring, expectCount, workloadsOf } from './workloads.js';
 

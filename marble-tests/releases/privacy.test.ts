@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import { z } from 'zod';
-import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
+import { cleanUp, temporaryFolder } from '../clusters/processes/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import type { Version } from './versions.js';
 import { current, releases } from './versions.js';

@@ -1,6 +1,6 @@
 /** A leader of the baseline asks each member before it begins a trigger or a hold. */
 import { afterEach, expect, it } from 'vitest';
-import { cleanUp, temporaryFolder, untilReady } from '../cluster/cluster.js';
+import { cleanUp, temporaryFolder, untilReady } from '../clusters/processes/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { expectTriggerTotal, program, untilTriggerRuns } from './pages.js';
 import { bothWays } from './versions.js';

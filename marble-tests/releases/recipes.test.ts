@@ -1,7 +1,7 @@
 /** The recipes continue on the log and the snapshot that a release has written. */
 import { lastValueFrom, of } from 'rxjs';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
-import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
+import { cleanUp, temporaryFolder } from '../clusters/processes/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { current, releases, type Version } from './versions.js';
 

@@ -3,9 +3,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { delayWhen, filter, map, timer, VirtualTimeScheduler } from 'rxjs';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { recordedRun } from '../../adapters/lab/recording.js';
+import { recordedRun } from '../../adapters/tools/lab/recording.js';
 import { replay } from '../../adapters/trace/replay.js';
-import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
+import { cleanUp, temporaryFolder } from '../clusters/processes/cluster.js';
 import { baseline, current, releases, type Version } from './versions.js';
 
 interface Situation {

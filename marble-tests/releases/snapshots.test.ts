@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { pipe, Subject, Subscription, tap } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Codec } from '../../adapters/codec/values.js';
-import type { Room } from '../../adapters/room/room.js';
+import type { Room } from '../../adapters/node/room/room.js';
 import type { Action } from '../../lib/index.js';
 import { freeAddresses } from '../free-addresses.js';
 import { fakeLocks } from '../storage/fake-locks.js';

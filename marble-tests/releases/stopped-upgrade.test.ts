@@ -1,6 +1,6 @@
 /** A cluster of a release before the baseline upgrades with all nodes stopped. */
 import { afterEach, it } from 'vitest';
-import { cleanUp } from '../cluster/cluster.js';
+import { cleanUp } from '../clusters/processes/cluster.js';
 import { appWorkload, expectTriggerTotal, untilTriggerRuns } from './pages.js';
 import {
   baseline,

@@ -1,7 +1,7 @@
 /** The keys that release 0.2 has written, which had neither an order nor revisions. */
 import { expect, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
-import { keyValueClient } from '../../adapters/key-value/client.js';
+import { keyValueClient } from '../../adapters/data/key-value/client.js';
 import { second } from './versions.js';
 
 const patience = { timeout: 30_000 };

@@ -1,5 +1,5 @@
 /** Asks a built version for its flags and routes. Each line is one fact. */
-import { temporaryFolder, until, untilReady } from '../cluster/cluster.js';
+import { temporaryFolder, until, untilReady } from '../clusters/processes/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { current, type Version } from './versions.js';
 

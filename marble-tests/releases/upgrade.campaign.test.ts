@@ -1,6 +1,6 @@
 /** The rolling upgrades that upgrade.test.ts leaves out. */
 import { afterEach, it } from 'vitest';
-import { cleanUp } from '../cluster/cluster.js';
+import { cleanUp } from '../clusters/processes/cluster.js';
 import { appWorkload } from './pages.js';
 import { expectUpgrade, type Upgrade } from './upgrades.js';
 import { baseline, current } from './versions.js';

@@ -1,6 +1,6 @@
 /** A rolling upgrade from the baseline under load, and the way back. */
 import { afterEach, it } from 'vitest';
-import { cleanUp } from '../cluster/cluster.js';
+import { cleanUp } from '../clusters/processes/cluster.js';
 import { appWorkload } from './pages.js';
 import { expectUpgrade, type Upgrade } from './upgrades.js';
 import { baseline, current } from './versions.js';

@@ -2,10 +2,10 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import { connect } from '../../adapters/rpc/node-connection.js';
-import { temporaryFolder, untilReady } from '../cluster/cluster.js';
-import type { Nodes } from '../cluster/nodes.js';
+import { nodeProtocol } from '../../adapters/node/replica/protocol.js';
+import { connect } from '../../adapters/node/rpc/node-connection.js';
+import { temporaryFolder, untilReady } from '../clusters/processes/cluster.js';
+import type { Nodes } from '../clusters/processes/nodes.js';
 import { expectTriggerTotal, untilTriggerRuns } from './pages.js';
 import { baseline, current } from './versions.js';
 import { askAny, countDuring, expectCount, operatorWorkload, type Workload } from './workloads.js';

@@ -14,8 +14,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { inject } from 'vitest';
-import { Run, type RunOptions } from '../cluster/cluster.js';
-import { Nodes } from '../cluster/nodes.js';
+import { Run, type RunOptions } from '../clusters/processes/cluster.js';
+import { Nodes } from '../clusters/processes/nodes.js';
 import { entryPointsOf } from '../entry-points.js';
 import { baselineNumber } from './published.js';
 

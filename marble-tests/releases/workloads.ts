@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { exhaustMap, firstValueFrom, map, mergeMap, type Observable, timer } from 'rxjs';
 import { expect, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
-import { until } from '../cluster/cluster.js';
+import { until } from '../clusters/processes/cluster.js';
 import { commandLine, type Version } from './versions.js';
 
 type StoreModule = typeof import('rxraft/key-value');

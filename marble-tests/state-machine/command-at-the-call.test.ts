@@ -4,8 +4,8 @@ import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { byteCodec } from '../../adapters/codec/values.js';
 import type { StateMachineOptions } from '../../adapters/state-machine/state-machine.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
-import { KeyValueCluster } from '../../adapters/testing/key-value-cluster.js';
-import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';
+import { KeyValueCluster } from '../../adapters/tools/testing/key-value-cluster.js';
+import { ReplicaCluster } from '../../adapters/tools/testing/replica-cluster.js';
 import { outcomeOf } from '../stepped-time.js';
 
 beforeEach(() => void vi.useFakeTimers());

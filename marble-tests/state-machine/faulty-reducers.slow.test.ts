@@ -8,7 +8,7 @@ import * as fc from 'fast-check';
 import { isKeyed, OrderedMap } from 'immutable';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { fromRedux } from '../../adapters/reducer/from-redux.js';
+import { fromRedux } from '../../adapters/node/reducer/from-redux.js';
 import { seed, sized } from '../search.js';
 import type { Level, Program } from './group.js';
 import { Group, ids, levels, pass, withFakeTimers } from './group.js';

@@ -5,7 +5,7 @@ import { beforeEach, onTestFinished, vi } from 'vitest';
 import { clock } from '../../adapters/clock/clock.js';
 import { byteCodec, valueCodec } from '../../adapters/codec/index.js';
 import { channelNetwork, subjectChannel } from '../../adapters/network/channel/channel-network.js';
-import { customReplica } from '../../adapters/reducer/custom-replica.js';
+import { customReplica } from '../../adapters/node/reducer/custom-replica.js';
 import type { AppliedEvent, Reducer } from '../../adapters/state-machine/state-machine.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';

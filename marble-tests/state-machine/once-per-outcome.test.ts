@@ -19,10 +19,10 @@ import {
 } from 'rxjs';
 import { expect, it } from 'vitest';
 import { oncePerOutcome } from '../../adapters/state-machine/once-per-outcome.js';
-import { KeyValueCluster } from '../../adapters/testing/key-value-cluster.js';
-import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';
+import { KeyValueCluster } from '../../adapters/tools/testing/key-value-cluster.js';
+import { ReplicaCluster } from '../../adapters/tools/testing/replica-cluster.js';
 import { marbles } from '../marbles.js';
-import { story, sums } from '../room/group.js';
+import { story, sums } from '../node/room/group.js';
 
 // The commands have the results 1, 2, … after four frames.
 it.each<[string, Record<string, string>]>([

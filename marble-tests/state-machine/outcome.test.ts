@@ -1,9 +1,9 @@
 /** A reducer in the style of Redux, whose state has a field named `state`. */
 import { describe, expect, it } from 'vitest';
-import { withEffects } from '../../adapters/recipes/effects.js';
-import { slices } from '../../adapters/recipes/slices.js';
-import { codecsOf } from '../../adapters/reducer/codecs.js';
-import { ReducerMachine } from '../../adapters/reducer/machine.js';
+import { withEffects } from '../../adapters/node/recipes/effects.js';
+import { slices } from '../../adapters/node/recipes/slices.js';
+import { codecsOf } from '../../adapters/node/reducer/codecs.js';
+import { ReducerMachine } from '../../adapters/node/reducer/machine.js';
 
 const at = { term: 1, index: 1, offset: 0 };
 const codecs = codecsOf();

@@ -3,7 +3,7 @@ import { runInNewContext } from 'node:vm';
 import { filter, firstValueFrom, ignoreElements } from 'rxjs';
 import { expect, it } from 'vitest';
 import { clock } from '../../adapters/clock/clock.js';
-import { customReplica } from '../../adapters/reducer/custom-replica.js';
+import { customReplica } from '../../adapters/node/reducer/custom-replica.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import { memoryStore } from '../../adapters/storage/memory-store.js';
 import { loop, ofType, raft } from '../../lib/index.js';

@@ -24,7 +24,7 @@ import {
   Refused,
 } from '../../adapters/state-machine/state-machine.js';
 import { valueCodec } from '../../adapters/codec/values.js';
-import { stateMachineAcceptance } from '../../adapters/testing/state-machine-acceptance.js';
+import { stateMachineAcceptance } from '../../adapters/tools/testing/state-machine-acceptance.js';
 import { turnScheduler } from '../../adapters/clock/turn-scheduler.js';
 import type { StateMachineAction } from '../../lib/action.js';
 import { clusterOf, noCluster } from '../../lib/cluster-config.js';

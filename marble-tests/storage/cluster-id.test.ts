@@ -3,10 +3,10 @@ import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { from, lastValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { setDataAside } from '../../adapters/server/resync.js';
+import { setDataAside } from '../../adapters/node/server/resync.js';
 import type { HardState } from '../../lib/index.js';
-import type { Open } from '../compose/parts.js';
-import { composable } from '../compose/parts.js';
+import type { Open } from '../clusters/compose/parts.js';
+import { composable } from '../clusters/compose/parts.js';
 
 const { stores, newPlace } = await composable();
 

@@ -9,7 +9,7 @@ import { byteCodec } from '../../adapters/codec/values.js';
 import { recover } from '../../adapters/storage/durable-store.js';
 import { openHead, sealHead, sealNumbered } from '../../adapters/storage/records.js';
 import type { StoreError } from '../../adapters/storage/store.js';
-import { applyWrite } from '../../adapters/testing/storage-model.js';
+import { applyWrite } from '../../adapters/tools/testing/storage-model.js';
 import { clusterOf } from '../../lib/cluster-config.js';
 import { entriesOf } from '../../lib/entries.js';
 import type { LogPosition } from '../../lib/position.js';

@@ -2,8 +2,8 @@
 import { Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import type { Operation } from '../../adapters/storage/log-writer.js';
-import { Run } from '../../adapters/testing/storage-run.js';
-import { nothing, applyWrite } from '../../adapters/testing/storage-model.js';
+import { Run } from '../../adapters/tools/testing/storage-run.js';
+import { nothing, applyWrite } from '../../adapters/tools/testing/storage-model.js';
 import { clusterOf } from '../../lib/cluster-config.js';
 import { emptyEntries, entriesOf } from '../../lib/entries.js';
 import { origin } from '../../lib/position.js';

@@ -10,10 +10,14 @@ import { crc32 } from '../../adapters/codec/checksum.js';
 import { indexedDbStore } from '../../adapters/storage/indexed-db-store.js';
 import { holdLock } from '../../adapters/storage/web-lock.js';
 import { lockingOpenings } from '../../adapters/storage/locking.js';
-import type { StoreContent, Write } from '../../adapters/testing/storage-model.js';
-import { recoveredContent, nothing, applyWrite } from '../../adapters/testing/storage-model.js';
-import { storageAcceptance } from '../../adapters/testing/storage-acceptance.js';
-import { Run } from '../../adapters/testing/storage-run.js';
+import type { StoreContent, Write } from '../../adapters/tools/testing/storage-model.js';
+import {
+  recoveredContent,
+  nothing,
+  applyWrite,
+} from '../../adapters/tools/testing/storage-model.js';
+import { storageAcceptance } from '../../adapters/tools/testing/storage-acceptance.js';
+import { Run } from '../../adapters/tools/testing/storage-run.js';
 import { clusterOf } from '../../lib/cluster-config.js';
 import { emptyEntries, entriesOf } from '../../lib/entries.js';
 import { origin } from '../../lib/position.js';

@@ -6,9 +6,13 @@ import type { KeyValueBackend, Readable } from '../../adapters/storage/durable-s
 import { openStore } from '../../adapters/storage/durable-store.js';
 import type { Operation } from '../../adapters/storage/log-writer.js';
 import { StoreError } from '../../adapters/storage/store.js';
-import { Run } from '../../adapters/testing/storage-run.js';
-import type { Bytes, StoreContent, Write } from '../../adapters/testing/storage-model.js';
-import { recoveredContent, nothing, applyWrite } from '../../adapters/testing/storage-model.js';
+import { Run } from '../../adapters/tools/testing/storage-run.js';
+import type { Bytes, StoreContent, Write } from '../../adapters/tools/testing/storage-model.js';
+import {
+  recoveredContent,
+  nothing,
+  applyWrite,
+} from '../../adapters/tools/testing/storage-model.js';
 import { clusterOf } from '../../lib/cluster-config.js';
 import { emptyEntries, entriesOf } from '../../lib/entries.js';
 import type { LogPosition } from '../../lib/position.js';

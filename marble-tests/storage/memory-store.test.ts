@@ -2,7 +2,7 @@ import { asyncScheduler, Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
 import { StoreError } from '../../adapters/storage/store.js';
-import { storageAcceptance } from '../../adapters/testing/storage-acceptance.js';
+import { storageAcceptance } from '../../adapters/tools/testing/storage-acceptance.js';
 import type { StorageAction } from '../../lib/action.js';
 import { clusterOf } from '../../lib/cluster-config.js';
 import { emptyEntries } from '../../lib/entries.js';

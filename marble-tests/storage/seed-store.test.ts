@@ -2,7 +2,7 @@
 import { lastValueFrom, map, NEVER, of, pipe } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { valueCodec } from '../../adapters/codec/values.js';
-import { startPosition } from '../../adapters/server/start-position.js';
+import { startPosition } from '../../adapters/node/server/start-position.js';
 import { shownPosition } from '../../adapters/codec/shown-position.js';
 import { diskStore } from '../../adapters/storage/disk/disk-store.js';
 import type { Store } from '../../adapters/storage/index.js';
@@ -12,7 +12,7 @@ import { clusterOf } from '../../lib/cluster-config.js';
 import { emptyEntries, entriesOf } from '../../lib/entries.js';
 import type { ClusterConfig, Recovered, StorageAction } from '../../lib/index.js';
 import { loop, origin, raft } from '../../lib/index.js';
-import { composable } from '../compose/parts.js';
+import { composable } from '../clusters/compose/parts.js';
 
 const { stores, newPlace } = await composable();
 

@@ -11,12 +11,12 @@ import {
   logOf,
   received,
   snapshotAt,
-} from '../../adapters/testing/alphabet.js';
-import { Run } from '../../adapters/testing/storage-run.js';
+} from '../../adapters/tools/testing/alphabet.js';
+import { Run } from '../../adapters/tools/testing/storage-run.js';
 import type { StorageAction } from '../../lib/index.js';
 import { Node } from '../../lib/node.js';
-import type { Open } from '../compose/parts.js';
-import { composable } from '../compose/parts.js';
+import type { Open } from '../clusters/compose/parts.js';
+import { composable } from '../clusters/compose/parts.js';
 
 const { stores, newPlace } = await composable();
 

@@ -1,9 +1,9 @@
 /** Recorded nodes do the same again: from their start, and from any state in the recording. */
 import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
-import type { FaultKind } from '../../adapters/testing/index.js';
-import { simulate } from '../../adapters/testing/index.js';
-import { faultKinds } from '../../adapters/testing/simulation/faults.js';
+import type { FaultKind } from '../../adapters/tools/testing/index.js';
+import { simulate } from '../../adapters/tools/testing/index.js';
+import { faultKinds } from '../../adapters/tools/testing/simulation/faults.js';
 import { Recorder } from '../../adapters/trace/recorder.js';
 import { replay, traceOfRecordings } from '../../adapters/trace/replay.js';
 import type { Packed } from '../../adapters/trace/text-writer.js';

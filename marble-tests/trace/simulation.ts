@@ -1,15 +1,15 @@
 /** Runs of the simulator that write traces and recordings. The same seed gives the same lines. */
 import { pipe, tap } from 'rxjs';
 import { expect } from 'vitest';
-import type { Put, Registers } from '../../adapters/testing/simulation/application.js';
-import { registers } from '../../adapters/testing/simulation/application.js';
-import type { SimulatedMember } from '../../adapters/testing/simulation/clients.js';
-import type { ClusterPlan } from '../../adapters/testing/simulation/cluster.js';
-import { SimulatedCluster } from '../../adapters/testing/simulation/cluster.js';
-import { faultKinds } from '../../adapters/testing/simulation/faults.js';
-import type { Core } from '../../adapters/testing/simulation/node.js';
-import type { Profile } from '../../adapters/testing/simulation/profile.js';
-import { lostDataKinds } from '../../adapters/testing/simulation/profile.js';
+import type { Put, Registers } from '../../adapters/tools/testing/simulation/application.js';
+import { registers } from '../../adapters/tools/testing/simulation/application.js';
+import type { SimulatedMember } from '../../adapters/tools/testing/simulation/clients.js';
+import type { ClusterPlan } from '../../adapters/tools/testing/simulation/cluster.js';
+import { SimulatedCluster } from '../../adapters/tools/testing/simulation/cluster.js';
+import { faultKinds } from '../../adapters/tools/testing/simulation/faults.js';
+import type { Core } from '../../adapters/tools/testing/simulation/node.js';
+import type { Profile } from '../../adapters/tools/testing/simulation/profile.js';
+import { lostDataKinds } from '../../adapters/tools/testing/simulation/profile.js';
 import { Recorder } from '../../adapters/trace/recorder.js';
 import { traced } from '../../adapters/trace/trace.js';
 import type { Action } from '../../lib/index.js';

@@ -5,7 +5,7 @@
 import { map } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import type { Profile } from '../../adapters/testing/simulation/profile.js';
+import type { Profile } from '../../adapters/tools/testing/simulation/profile.js';
 import { clusterOf, toJointConsensus } from '../../lib/cluster-config.js';
 import type { Line } from './line.js';
 import { parseLine } from './line.js';

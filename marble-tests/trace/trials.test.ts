@@ -1,6 +1,6 @@
 /** Recordings and traces have the inputs and fields with which a leader marks what it has tried. */
 import { describe, expect, it } from 'vitest';
-import * as alphabet from '../../adapters/testing/alphabet.js';
+import * as alphabet from '../../adapters/tools/testing/alphabet.js';
 import { Recorder } from '../../adapters/trace/recorder.js';
 import { replay, traceOfRecordings } from '../../adapters/trace/replay.js';
 import type { Input, RaftConfig } from '../../lib/index.js';

@@ -1,14 +1,14 @@
 /** An app as the program of its node uses it. */
 import type { Observable } from 'rxjs';
 import { defer, delayWhen, dematerialize, first, materialize, of, raceWith } from 'rxjs';
-import { observablePromise } from '../clock/virtual-time.js';
-import type { Machine, NodeHandle, StartedNode } from '../replica/index.js';
-import { handleOf } from '../replica/index.js';
+import { observablePromise } from '../../clock/virtual-time.js';
+import type { Machine, NodeHandle, StartedNode } from '../../node/replica/index.js';
+import { handleOf } from '../../node/replica/index.js';
 import type { Api } from './client/api.js';
 import { apiOf } from './client/api.js';
 import { readTables } from './data/read.js';
-import { disconnectCall } from './leader/calls.js';
-import type { CallAs } from './leader/task-attempt.js';
+import { disconnectCall } from './leader/commands/calls.js';
+import type { CallAs } from './leader/background/task-attempt.js';
 import type { CallOptions } from './live/call-options.js';
 import { abortOf, callOptionsOf } from './live/call-options.js';
 import type { Change } from './live/changes.js';

@@ -32,45 +32,45 @@ import {
   take,
   timer,
 } from 'rxjs';
-import { CommandFailed } from '../errors.js';
+import { CommandFailed } from '../../errors.js';
 import { describeWrite, keyQueries, storeStatus } from '../key-value/reads.js';
-import type { Machine, NodeView, Service } from '../replica/index.js';
-import { onEach, plainService } from '../replica/index.js';
+import type { Machine, NodeView, Service } from '../../node/replica/index.js';
+import { onEach, plainService } from '../../node/replica/index.js';
 import { stateOf } from '../store/index.js';
 import type { Edit } from './admin/edits.js';
 import { editCall, importCall, runEdits } from './admin/edits.js';
 import type { Import } from './admin/import-part.js';
-import { fireCrons } from './leader/crons.js';
+import { fireCrons } from './leader/background/crons.js';
 import { onlyCommands } from './data/app-state.js';
 import { isAtOddsWithData, noticeOf, unreadinessOf } from './data/notices.js';
 import { isHeld, pendingWork } from './data/work.js';
-import { patienceMsFor } from './leader/announcements.js';
-import { isCall } from './leader/calls.js';
-import type { CancelAll } from './leader/cancel-all.js';
-import { cancelAllCall, cancelSome } from './leader/cancel-all.js';
-import type { ServerCall } from './leader/commands.js';
-import { Commands } from './leader/commands.js';
+import { patienceMsFor } from './leader/supervision/announcements.js';
+import { isCall } from './leader/commands/calls.js';
+import type { CancelAll } from './leader/background/cancel-all.js';
+import { cancelAllCall, cancelSome } from './leader/background/cancel-all.js';
+import type { ServerCall } from './leader/commands/commands.js';
+import { Commands } from './leader/commands/commands.js';
 import { storeCursorSecret } from './leader/cursor-secret.js';
-import { expireOutcomes } from './leader/expiry.js';
-import { beginHold, byHold, endHold, holdCall, resumeCall } from './leader/hold.js';
+import { expireOutcomes } from './leader/commands/expiry.js';
+import { beginHold, byHold, endHold, holdCall, resumeCall } from './leader/background/hold.js';
 import { expireHolders } from './leader/holders.js';
 import { leaderOf, untilLogged } from './leader/leader.js';
-import { migrateTables } from './leader/migrations.js';
-import { recordHandOvers, recordStop } from './leader/orderly-ends.js';
+import { migrateTables } from './leader/migrations/migrations.js';
+import { recordHandOvers, recordStop } from './leader/supervision/orderly-ends.js';
 import { TransactionPipeline } from './leader/pipeline.js';
-import { rankByProgram } from './leader/rank.js';
-import type { CallAs } from './leader/task-attempt.js';
-import { Tasks } from './leader/tasks.js';
-import { runOwnTimers, Timers } from './leader/timers.js';
+import { rankByProgram } from './leader/migrations/rank.js';
+import type { CallAs } from './leader/background/task-attempt.js';
+import { Tasks } from './leader/background/tasks.js';
+import { runOwnTimers, Timers } from './leader/background/timers.js';
 import type { Runtime } from './run/runtime.js';
 import { nodeTimes, queryTimes } from './wire/time-limits.js';
-import { runTriggers } from './leader/trigger-duties.js';
+import { runTriggers } from './leader/triggers/trigger-duties.js';
 import {
   allowMissed,
   allowMissedCall,
   dismissCall,
   dismissTrigger,
-} from './leader/trigger-entries.js';
+} from './leader/triggers/trigger-entries.js';
 import { triggerStatuses } from './data/trigger-status.js';
 
 export interface AppMachine extends Machine {

@@ -1,7 +1,7 @@
 /** Runs an app on Node, with a disk and a port. */
 import type { Server } from 'node:http';
 import type { Subscription } from 'rxjs';
-import { ConfigError } from '../../lib/config.js';
+import { ConfigError } from '../../../lib/config.js';
 import {
   hostStore,
   refuseForeignOptions,
@@ -9,8 +9,8 @@ import {
   storeSettingsOf,
 } from '../key-value/index.js';
 import type { StoreNodeOptions } from '../key-value/index.js';
-import type { HostOptions, Identity } from '../server/index.js';
-import { hostOptionsOf } from '../server/index.js';
+import type { HostOptions, Identity } from '../../node/server/index.js';
+import { hostOptionsOf } from '../../node/server/index.js';
 import type { Audit } from './admin/admin.js';
 import { Admin } from './admin/admin.js';
 import { answerApp } from './admin/dashboard/answers.js';
@@ -29,10 +29,10 @@ import type { RuntimeOptions } from './run/runtime.js';
 import { runtimeOf } from './run/runtime.js';
 import { watchdogOf } from './run/watchdog.js';
 
-export { ConfigError } from '../../lib/config.js';
-export { ListenError, StoreError } from '../server/index.js';
+export { ConfigError } from '../../../lib/config.js';
+export { ListenError, StoreError } from '../../node/server/index.js';
 export type { ArchiveOptions } from '../key-value/index.js';
-export type { ReplicaStatus } from '../replica/index.js';
+export type { ReplicaStatus } from '../../node/replica/index.js';
 export type { AttachOptions } from './live/attach.js';
 export type { CallOptions } from './live/call-options.js';
 export type { Api } from './client/api.js';

@@ -2,11 +2,11 @@
 import { readFileSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { errorMessage } from '../errors.js';
-import { backupPieces, verifyBackup, withBackup } from '../server/backup.js';
-import { needsMigration } from '../storage/disk/first-release.js';
-import { storeFile } from '../storage/disk/folder.js';
-import { isIncidental } from '../storage/disk/system.js';
+import { errorMessage } from '../../errors.js';
+import { backupPieces, verifyBackup, withBackup } from '../../node/server/backup.js';
+import { needsMigration } from '../../storage/disk/first-release.js';
+import { storeFile } from '../../storage/disk/folder.js';
+import { isIncidental } from '../../storage/disk/system.js';
 import { describeEnds } from './stretches.js';
 import type { Group, Listing } from './files.js';
 import { gapsOf, listGroup, listNode, namesIn } from './files.js';

@@ -1,6 +1,6 @@
 /** The data of one past moment. */
 import { noop } from 'rxjs';
-import type { LogPosition } from '../../lib/position.js';
+import type { LogPosition } from '../../../lib/position.js';
 import type { Store } from '../store/index.js';
 import { areKeysOfApp, revisionAt } from '../store/index.js';
 import { holeAfter } from './holes.js';

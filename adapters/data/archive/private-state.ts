@@ -3,11 +3,11 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { noop } from 'rxjs';
-import { DecodeError } from '../codec/values.js';
-import { errorMessage } from '../errors.js';
-import type { Machine } from '../replica/index.js';
-import { logFormats, plainService } from '../replica/index.js';
-import { hasSqlite, sqliteFile } from '../storage/disk/sqlite-file.js';
+import { DecodeError } from '../../codec/values.js';
+import { errorMessage } from '../../errors.js';
+import type { Machine } from '../../node/replica/index.js';
+import { logFormats, plainService } from '../../node/replica/index.js';
+import { hasSqlite, sqliteFile } from '../../storage/disk/sqlite-file.js';
 import type { OpenPageFile, Store } from '../store/index.js';
 import {
   createStore,

@@ -1,13 +1,13 @@
 /** Loads a base, and applies the entries after it as a node does. */
 import { EMPTY, merge } from 'rxjs';
-import type { LogPosition } from '../../lib/position.js';
-import { origin } from '../../lib/position.js';
-import { DecodeError } from '../codec/values.js';
-import type { Pieces } from '../replica/index.js';
-import { Pace } from '../replica/index.js';
-import { historyNote } from '../replica/state/notes.js';
-import { ReplicatedState } from '../replica/state/replicated-state.js';
-import { BackupError } from '../server/backup.js';
+import type { LogPosition } from '../../../lib/position.js';
+import { origin } from '../../../lib/position.js';
+import { DecodeError } from '../../codec/values.js';
+import type { Pieces } from '../../node/replica/index.js';
+import { Pace } from '../../node/replica/index.js';
+import { historyNote } from '../../node/replica/state/notes.js';
+import { ReplicatedState } from '../../node/replica/state/replicated-state.js';
+import { BackupError } from '../../node/server/backup.js';
 import type { Store } from '../store/index.js';
 import { createStore, revisionAt } from '../store/index.js';
 import { holeAfter, HoleError } from './holes.js';

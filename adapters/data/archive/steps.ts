@@ -1,6 +1,6 @@
 /** The items of a log entry, with their revisions and times. A moment lies between two of them. */
-import type { LogItem } from '../replica/requests/command-log.js';
-import { unpackBatch } from '../replica/requests/command-log.js';
+import type { LogItem } from '../../node/replica/requests/command-log.js';
+import { unpackBatch } from '../../node/replica/requests/command-log.js';
 import { encodeTransaction, isTransaction, revisionAt, timeOf } from '../store/index.js';
 import type { Entry } from './source.js';
 

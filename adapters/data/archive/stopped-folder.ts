@@ -4,22 +4,22 @@
  * A copy needs `cp -a`: the modification time of the snapshot tells which moments it covers.
  */
 import { stat } from 'node:fs/promises';
-import { uniqueNodes } from '../../lib/cluster-config.js';
-import type { LogIndex, NodeId } from '../../lib/position.js';
-import { origin } from '../../lib/position.js';
-import type { Snapshot } from '../../lib/snapshot.js';
-import { errorMessage } from '../errors.js';
-import { initialSnapshot } from '../replica/state/snapshot-head.js';
-import { isUnreadable, kindOfFolder, unreadableText } from '../server/folder-kind.js';
-import { readAcknowledged } from '../storage/disk/acknowledged.js';
-import { holderOf } from '../storage/disk/folder-lock.js';
-import type { SnapshotFile } from '../storage/disk/log-blocks.js';
-import type { LogContent } from '../storage/disk/log-content.js';
-import { ownerOf, recoverLog } from '../storage/disk/log-recovery.js';
-import { lengthsOnly, streamEntries } from '../storage/disk/log-stream.js';
-import { SnapshotFiles, snapshotPath } from '../storage/disk/snapshot-files.js';
-import { replaceNode } from '../storage/records.js';
-import { StoreError } from '../storage/store.js';
+import { uniqueNodes } from '../../../lib/cluster-config.js';
+import type { LogIndex, NodeId } from '../../../lib/position.js';
+import { origin } from '../../../lib/position.js';
+import type { Snapshot } from '../../../lib/snapshot.js';
+import { errorMessage } from '../../errors.js';
+import { initialSnapshot } from '../../node/replica/state/snapshot-head.js';
+import { isUnreadable, kindOfFolder, unreadableText } from '../../node/server/folder-kind.js';
+import { readAcknowledged } from '../../storage/disk/acknowledged.js';
+import { holderOf } from '../../storage/disk/folder-lock.js';
+import type { SnapshotFile } from '../../storage/disk/log-blocks.js';
+import type { LogContent } from '../../storage/disk/log-content.js';
+import { ownerOf, recoverLog } from '../../storage/disk/log-recovery.js';
+import { lengthsOnly, streamEntries } from '../../storage/disk/log-stream.js';
+import { SnapshotFiles, snapshotPath } from '../../storage/disk/snapshot-files.js';
+import { replaceNode } from '../../storage/records.js';
+import { StoreError } from '../../storage/store.js';
 import type { Base, EntryRange, Source } from './source.js';
 import { ArchiveError } from './source.js';
 

@@ -3,8 +3,8 @@
  * each node alone, so it can find faults that a reader avoids.
  */
 import { noop } from 'rxjs';
-import type { LogIndex } from '../../lib/position.js';
-import { Pace } from '../replica/index.js';
+import type { LogIndex } from '../../../lib/position.js';
+import { Pace } from '../../node/replica/index.js';
 import type { Store } from '../store/index.js';
 import { revisionAt } from '../store/index.js';
 import { holeAfter, HoleError, holesBetween, startOf } from './holes.js';

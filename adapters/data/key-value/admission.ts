@@ -1,8 +1,8 @@
 /** Refuses the writes that would not fit into the store, before the leader logs them. */
-import type { Receiver } from '../clock/virtual-time.js';
-import { CommandFailed } from '../errors.js';
-import { fits, fullError, smallestNode } from '../state-machine/memory/budget.js';
-import { PendingRequest } from '../state-machine/pending.js';
+import type { Receiver } from '../../clock/virtual-time.js';
+import { CommandFailed } from '../../errors.js';
+import { fits, fullError, smallestNode } from '../../state-machine/memory/budget.js';
+import { PendingRequest } from '../../state-machine/pending.js';
 import type { Command, Store, Transaction } from '../store/index.js';
 import {
   bytesPerKey,

@@ -1,8 +1,8 @@
 /** The list of keys in the dashboard. */
 import { isUtf8 } from 'node:buffer';
-import type { Identity } from '../rpc/identity.js';
-import type { DataTable } from '../server/dashboard/protocol.js';
-import type { PageAnswer } from '../server/dashboard/requests.js';
+import type { Identity } from '../../node/rpc/identity.js';
+import type { DataTable } from '../../node/server/dashboard/protocol.js';
+import type { PageAnswer } from '../../node/server/dashboard/requests.js';
 import type { Operation, Range, StoredEntry } from '../store/index.js';
 import { intersect, toKey, withPrefix } from '../store/index.js';
 import type { Answer, Request } from './protocol.js';

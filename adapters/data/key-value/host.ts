@@ -1,17 +1,17 @@
 /** The store on a node with a disk and a port. */
 import { readdir } from 'node:fs/promises';
 import { getHeapStatistics } from 'node:v8';
-import { ConfigError } from '../../lib/config.js';
+import { ConfigError } from '../../../lib/config.js';
 import { Archiver } from '../archive/archiver.js';
 import { archiveSettings } from '../archive/options.js';
-import type { Machine } from '../replica/machine.js';
-import type { Identity } from '../rpc/identity.js';
-import { HostedNode } from '../server/host.js';
-import type { Route } from '../server/http.js';
-import { diskSpaceOf } from '../server/monitoring/disk-space.js';
-import type { HostOptions, RequestHandler, RouteHost } from '../server/options.js';
-import { isRecordsFile, removeRecordsFile } from '../storage/disk/records-file.js';
-import { sqliteFile } from '../storage/disk/sqlite-file.js';
+import type { Machine } from '../../node/replica/machine.js';
+import type { Identity } from '../../node/rpc/identity.js';
+import { HostedNode } from '../../node/server/host.js';
+import type { Route } from '../../node/server/http.js';
+import { diskSpaceOf } from '../../node/server/monitoring/disk-space.js';
+import type { HostOptions, RequestHandler, RouteHost } from '../../node/server/options.js';
+import { isRecordsFile, removeRecordsFile } from '../../storage/disk/records-file.js';
+import { sqliteFile } from '../../storage/disk/sqlite-file.js';
 import type { OpenPageFile, Store } from '../store/index.js';
 import { askStore } from './ask.js';
 import { answerPage } from './dashboard.js';

@@ -13,8 +13,8 @@ import {
   timeout,
   timer,
 } from 'rxjs';
-import { LeaseEnded } from '../errors.js';
-import { randomInteger } from '../replica/requests/command-log.js';
+import { LeaseEnded } from '../../errors.js';
+import { randomInteger } from '../../node/replica/requests/command-log.js';
 import type { Operation } from '../store/index.js';
 import type { Lease } from './typed-transactions.js';
 

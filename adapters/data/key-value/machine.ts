@@ -1,11 +1,11 @@
 /** The key-value store as a machine: clients write its keys directly. */
 import { noop } from 'rxjs';
-import { Slices } from '../clock/slices.js';
-import type { Machine, Service } from '../replica/machine.js';
-import { plainService } from '../replica/machine.js';
-import type { NodeView } from '../replica/node-view.js';
-import type { LogItem } from '../replica/requests/command-log.js';
-import { holdWrites } from '../replica/requests/held-writes.js';
+import { Slices } from '../../clock/slices.js';
+import type { Machine, Service } from '../../node/replica/machine.js';
+import { plainService } from '../../node/replica/machine.js';
+import type { NodeView } from '../../node/replica/node-view.js';
+import type { LogItem } from '../../node/replica/requests/command-log.js';
+import { holdWrites } from '../../node/replica/requests/held-writes.js';
 import type { Store, Transaction } from '../store/index.js';
 import {
   decodeTransaction,

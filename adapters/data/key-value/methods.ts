@@ -1,15 +1,15 @@
 /** The typed methods of the store, over a connection or on a node of this process. */
 import type { Observable, SchedulerLike } from 'rxjs';
 import { catchError, defer, EMPTY, expand, last, map, takeUntil } from 'rxjs';
-import { stackSafe } from '../clock/stack-safe.js';
-import { maxDelayMs } from '../clock/turn-scheduler.js';
-import type { Receiver } from '../clock/virtual-time.js';
-import { converting, observablePromise, promiseOf } from '../clock/virtual-time.js';
-import { isolated } from '../codec/isolation.js';
-import { textCodec } from '../codec/values.js';
-import { errorMessage, LeaseEnded, NotApplied, OutcomeUnknown } from '../errors.js';
-import { atTheCall } from '../state-machine/at-the-call.js';
-import { oncePerOutcome } from '../state-machine/once-per-outcome.js';
+import { stackSafe } from '../../clock/stack-safe.js';
+import { maxDelayMs } from '../../clock/turn-scheduler.js';
+import type { Receiver } from '../../clock/virtual-time.js';
+import { converting, observablePromise, promiseOf } from '../../clock/virtual-time.js';
+import { isolated } from '../../codec/isolation.js';
+import { textCodec } from '../../codec/values.js';
+import { errorMessage, LeaseEnded, NotApplied, OutcomeUnknown } from '../../errors.js';
+import { atTheCall } from '../../state-machine/at-the-call.js';
+import { oncePerOutcome } from '../../state-machine/once-per-outcome.js';
 import type {
   Condition,
   KeyChange,

@@ -1,9 +1,9 @@
 /** The keys of a request: who may use them, and their lines in the audit log. */
-import { textCodec } from '../codec/values.js';
-import type { NodeRequest } from '../replica/protocol.js';
-import type { Identity } from '../rpc/identity.js';
-import type { AuditLabels } from '../server/security/audit.js';
-import { printable, printableWord } from '../codec/text.js';
+import { textCodec } from '../../codec/values.js';
+import type { NodeRequest } from '../../node/replica/protocol.js';
+import type { Identity } from '../../node/rpc/identity.js';
+import type { AuditLabels } from '../../node/server/security/audit.js';
+import { printable, printableWord } from '../../codec/text.js';
 import type { Check, Key, Operation, Range } from '../store/index.js';
 import {
   allKeys,

@@ -1,6 +1,6 @@
 /** Transactions as users write them, with their own types of keys and values. */
-import type { Codec } from '../codec/values.js';
-import { NotApplied } from '../errors.js';
+import type { Codec } from '../../codec/values.js';
+import { NotApplied } from '../../errors.js';
 import type {
   Check,
   Key as StoredKey,

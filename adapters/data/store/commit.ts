@@ -1,7 +1,7 @@
 /** What a write has changed. Indexes, live queries and watches all follow these commits. */
 import type { OperatorFunction } from 'rxjs';
 import { mergeMap } from 'rxjs';
-import { DecodeError, packTemporary, unpackList } from '../codec/message-pack.js';
+import { DecodeError, packTemporary, unpackList } from '../../codec/message-pack.js';
 import { decodeCommand } from './commands.js';
 import type { Key } from './keys.js';
 import { toBytes } from './keys.js';

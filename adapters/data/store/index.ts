@@ -30,7 +30,7 @@ export {
 } from './commands.js';
 export type { Change, KeyChange } from './commit.js';
 export { changesOf, changesUnder, decodeCommit } from './commit.js';
-export type { OpenPageFile } from '../storage/page-file.js';
+export type { OpenPageFile } from '../../storage/page-file.js';
 export { createStore } from './disk/file-store.js';
 export { atDeadlines, expireKeys } from './expiry/deadlines.js';
 export { OverdueGate } from './expiry/overdue.js';

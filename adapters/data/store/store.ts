@@ -6,9 +6,9 @@
  */
 import type { Observable } from 'rxjs';
 import { BehaviorSubject, distinctUntilChanged, Subject } from 'rxjs';
-import type { LogIndex } from '../../lib/position.js';
-import { DecodeError } from '../codec/values.js';
-import { NotApplied } from '../errors.js';
+import type { LogIndex } from '../../../lib/position.js';
+import { DecodeError } from '../../codec/values.js';
+import { NotApplied } from '../../errors.js';
 import type {
   Applied,
   Budget,
@@ -19,7 +19,7 @@ import type {
   Pause,
   Pieces,
   StateFile,
-} from '../replica/index.js';
+} from '../../node/replica/index.js';
 import {
   budgetNotice,
   FileFault,
@@ -28,8 +28,8 @@ import {
   plainFormat,
   remedyFor,
   smallestNode,
-} from '../replica/index.js';
-import type { CommandPosition } from '../state-machine/options.js';
+} from '../../node/replica/index.js';
+import type { CommandPosition } from '../../state-machine/options.js';
 import type { Command, Result } from './commands.js';
 import { decodeCommand, results } from './commands.js';
 import type { Change, Commit } from './commit.js';

@@ -4,7 +4,7 @@
  */
 import type { ObservableInput, SchedulerLike, Subscriber } from 'rxjs';
 import { defer, finalize, Observable, switchMap, throwError, timeout } from 'rxjs';
-import { NotApplied } from '../errors.js';
+import { NotApplied } from '../../errors.js';
 
 /** For all pending commands together. One command may copy more. */
 const maxCopiedNames = 10_000;

@@ -3,8 +3,8 @@
  * last one releases it. Those without an owner take turns.
  */
 import { BehaviorSubject, filter, from, Observable, Subscription, take } from 'rxjs';
-import { hasStackRoom } from '../../lib/stack.js';
-import { shared } from '../shared.js';
+import { hasStackRoom } from '../../../lib/stack.js';
+import { shared } from '../../shared.js';
 import type { LockResult } from './locks.js';
 
 /** The subscriptions of one replica that want the same lock under the same owner. */

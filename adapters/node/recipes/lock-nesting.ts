@@ -7,9 +7,9 @@
  */
 import type { MonoTypeOperatorFunction, Observable } from 'rxjs';
 import { defer, ignoreElements, merge, Subject, takeUntil, tap, timer } from 'rxjs';
-import { upkeepOf } from '../clock/node-time.js';
+import { upkeepOf } from '../../clock/node-time.js';
 import { warningHandlers } from '../replica/warnings.js';
-import { shared } from '../shared.js';
+import { shared } from '../../shared.js';
 import type { ReplicaPart } from './slices.js';
 import { pathOf } from './slices.js';
 

@@ -1,12 +1,12 @@
 /** Sends commands to a replicated state from outside of its cluster, for pages and services. */
 import type { Observable } from 'rxjs';
-import { NotApplied, OutcomeUnknown } from '../errors.js';
+import { NotApplied, OutcomeUnknown } from '../../errors.js';
 import type { RpcClientOptions } from '../rpc/client.js';
 import { webDialer } from '../rpc/connection.js';
 import { failureError, isFailure } from '../rpc/protocol.js';
 import { ClusterClient } from '../replica/cluster-client.js';
-import { atTheCall } from '../state-machine/at-the-call.js';
-import { oncePerOutcome } from '../state-machine/once-per-outcome.js';
+import { atTheCall } from '../../state-machine/at-the-call.js';
+import { oncePerOutcome } from '../../state-machine/once-per-outcome.js';
 import { validateRequestId } from '../replica/requests/command-log.js';
 import type { ReplicaCodecs } from './codecs.js';
 import { codecsOf, encodeCommand } from './codecs.js';
@@ -20,8 +20,8 @@ export {
   NotLeader,
   OutcomeUnknown,
   Overloaded,
-} from '../errors.js';
-export type { Outcome } from '../errors.js';
+} from '../../errors.js';
+export type { Outcome } from '../../errors.js';
 export type { ReplicaCodecs } from './codecs.js';
 export type { Observed, ObserveOptions, ObserverStatus } from './observe.js';
 export { observe } from './observe.js';

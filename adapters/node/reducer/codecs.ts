@@ -1,17 +1,17 @@
 /** The codecs that nodes, clients and observers of a reducer share. */
-import { isolated } from '../codec/isolation.js';
-import { keepTemporary } from '../codec/message-pack.js';
-import { faultOfCommand, tooLarge } from '../codec/plain-command.js';
-import { changeOfCommand, nothingLost } from '../codec/round-trip.js';
-import type { Codec } from '../codec/values.js';
+import { isolated } from '../../codec/isolation.js';
+import { keepTemporary } from '../../codec/message-pack.js';
+import { faultOfCommand, tooLarge } from '../../codec/plain-command.js';
+import { changeOfCommand, nothingLost } from '../../codec/round-trip.js';
+import type { Codec } from '../../codec/values.js';
 import {
   byteCodec,
   encodeForCopy,
   limitsOfValueCodec,
   textCodec,
   valueCodec,
-} from '../codec/values.js';
-import { errorMessage, NotApplied } from '../errors.js';
+} from '../../codec/values.js';
+import { errorMessage, NotApplied } from '../../errors.js';
 
 /** Bytes for what is replicated. The default of each is `valueCodec()`, for plain values. */
 export interface ReplicaCodecs<Command, Result> {

@@ -20,8 +20,8 @@ import {
   tap,
   timer,
 } from 'rxjs';
-import { uniqueNodes } from '../../lib/cluster-config.js';
-import { errorMessage } from '../errors.js';
+import { uniqueNodes } from '../../../lib/cluster-config.js';
+import { errorMessage } from '../../errors.js';
 import type { Members } from '../replica/formats.js';
 import { abilities, lacking } from '../replica/formats.js';
 import type { Service } from '../replica/machine.js';

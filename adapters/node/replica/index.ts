@@ -15,8 +15,13 @@ export type { ReadOptions } from './options.js';
 export type { NodeAnswer } from './protocol.js';
 export type { ReplicaNode, StartedNode } from './replica-node.js';
 export { isCount, randomInteger, validateRequestId } from './requests/command-log.js';
-export type { Budget, Limit, OtherLimit } from '../state-machine/memory/budget.js';
-export { budgetNotice, onNode, remedyFor, smallestNode } from '../state-machine/memory/budget.js';
+export type { Budget, Limit, OtherLimit } from '../../state-machine/memory/budget.js';
+export {
+  budgetNotice,
+  onNode,
+  remedyFor,
+  smallestNode,
+} from '../../state-machine/memory/budget.js';
 export type { Loader, Pause } from './state/loader.js';
 export type { ReplicaStatus } from './status.js';
 export { digestOf } from './state/sessions.js';
@@ -25,5 +30,5 @@ export { sumOfFigures } from './procedure-figures.js';
 export { Pace } from './file/pace.js';
 export type { StateFile } from './file/state-file.js';
 export { FileFault } from './file/state-file.js';
-export type { AtTheCall } from '../state-machine/at-the-call.js';
-export { atTheCall } from '../state-machine/at-the-call.js';
+export type { AtTheCall } from '../../state-machine/at-the-call.js';
+export { atTheCall } from '../../state-machine/at-the-call.js';

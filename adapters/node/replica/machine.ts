@@ -3,7 +3,7 @@
  * same state: no clock, no random numbers, no I/O. Commands and results are bytes.
  *
  * The node uses a reducer, the key-value store or an app only through this contract.
- * `marble-tests/replica/toy-machine.ts` implements all of its members. The machines differ most in
+ * `marble-tests/node/replica/toy-machine.ts` implements all of its members. The machines differ most in
  * the `Service` that `start` returns:
  *
  *     machine     its write on the leader                           its duties
@@ -13,11 +13,11 @@
  */
 import type { Observable, SchedulerLike } from 'rxjs';
 import { noop, of } from 'rxjs';
-import type { LogIndex, Term } from '../../lib/position.js';
-import type { Receiver } from '../clock/virtual-time.js';
-import type { Fingerprint } from '../codec/fingerprint.js';
-import type { ApplyCheck, CommandPosition } from '../state-machine/options.js';
-import type { ReplayMarkStore } from '../codec/replay-marks.js';
+import type { LogIndex, Term } from '../../../lib/position.js';
+import type { Receiver } from '../../clock/virtual-time.js';
+import type { Fingerprint } from '../../codec/fingerprint.js';
+import type { ApplyCheck, CommandPosition } from '../../state-machine/options.js';
+import type { ReplayMarkStore } from '../../codec/replay-marks.js';
 import type { Duty } from './duties/duty.js';
 import type { StateFile } from './file/state-file.js';
 import type { NodeStatus } from './node-status.js';
@@ -25,7 +25,7 @@ import type { NodeView } from './node-view.js';
 import type { QueryRequest } from './protocol.js';
 import type { ChangeSource } from './requests/changes.js';
 import type { LoggedCommand, LogItem, RequestId, TriedCommand } from './requests/command-log.js';
-import type { Budget, Capacity } from '../state-machine/memory/budget.js';
+import type { Budget, Capacity } from '../../state-machine/memory/budget.js';
 import type { Loader } from './state/loader.js';
 import type { MachineHead } from './state/snapshot-head.js';
 

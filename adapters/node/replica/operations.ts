@@ -1,9 +1,9 @@
 /** What the program of a replica does as its operator. A page of a room lacks this file. */
-import { validateNodeId } from '../../lib/cluster-config.js';
-import type { LogIndex, LogPosition, NodeId } from '../../lib/position.js';
-import { promiseOf } from '../clock/virtual-time.js';
-import { packBackup } from '../codec/replica-backup.js';
-import { CommandFailed, errorMessage, NotApplied, NotLeader, RequestError } from '../errors.js';
+import { validateNodeId } from '../../../lib/cluster-config.js';
+import type { LogIndex, LogPosition, NodeId } from '../../../lib/position.js';
+import { promiseOf } from '../../clock/virtual-time.js';
+import { packBackup } from '../../codec/replica-backup.js';
+import { CommandFailed, errorMessage, NotApplied, NotLeader, RequestError } from '../../errors.js';
 import type { NodeAnswer, SnapshotUpdate } from './protocol.js';
 import type { ReplicaNode } from './replica-node.js';
 import { inNewHistory } from './state/new-history.js';

@@ -1,16 +1,16 @@
 /** The options of a node, and the devices on which it runs. */
 import type { Observable, OperatorFunction, SchedulerLike } from 'rxjs';
-import type { Limits, Priority, Recovered } from '../../lib/config.js';
-import type { ClockAction, NetworkAction } from '../../lib/action.js';
-import type { ClockInput, Input, NetworkInput } from '../../lib/input.js';
-import type { NodeId } from '../../lib/position.js';
-import type { ElectionTimeout } from '../clock/clock.js';
-import type { SnapshotStore } from '../codec/snapshot-store.js';
+import type { Limits, Priority, Recovered } from '../../../lib/config.js';
+import type { ClockAction, NetworkAction } from '../../../lib/action.js';
+import type { ClockInput, Input, NetworkInput } from '../../../lib/input.js';
+import type { NodeId } from '../../../lib/position.js';
+import type { ElectionTimeout } from '../../clock/clock.js';
+import type { SnapshotStore } from '../../codec/snapshot-store.js';
 import type { Connection } from '../rpc/connection.js';
 import type { Failure } from '../rpc/protocol.js';
 import type { Measure } from './requests/local-request.js';
-import type { SnapshotPolicy, StateMachineLimits } from '../state-machine/options.js';
-import type { CommandReader, Store } from '../storage/store.js';
+import type { SnapshotPolicy, StateMachineLimits } from '../../state-machine/options.js';
+import type { CommandReader, Store } from '../../storage/store.js';
 import type { Duty } from './duties/duty.js';
 import type { OwnView } from './duties/own-view.js';
 import type { LogArchiver } from './log-archiver.js';

@@ -1,11 +1,11 @@
 /**
  * What clients and other nodes ask of a node, and what it answers. Every replica has this protocol.
  */
-import { clusterOf, validateConfig, validateNodeId } from '../../lib/cluster-config.js';
-import type { LogIndex, LogPosition, NodeGeneration, NodeId, Term } from '../../lib/position.js';
-import { DecodeError } from '../codec/values.js';
-import type { ChangeRefusalReason } from '../errors.js';
-import { changeRefusalReasons, changeRefusalCodes } from '../errors.js';
+import { clusterOf, validateConfig, validateNodeId } from '../../../lib/cluster-config.js';
+import type { LogIndex, LogPosition, NodeGeneration, NodeId, Term } from '../../../lib/position.js';
+import { DecodeError } from '../../codec/values.js';
+import type { ChangeRefusalReason } from '../../errors.js';
+import { changeRefusalReasons, changeRefusalCodes } from '../../errors.js';
 import { partsOfAddress } from '../rpc/address.js';
 import { defaultMaxCommandBytes, highestMaxCommandBytes } from '../rpc/admission.js';
 import type { AccessRole } from '../rpc/identity.js';

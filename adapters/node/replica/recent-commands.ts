@@ -2,9 +2,9 @@
  * The commands that were applied last, for clients that follow the state. A command that changed
  * nothing is null in its batch.
  */
-import type { LogIndex, LogPosition, Term } from '../../lib/position.js';
-import { packListApart } from '../codec/flat-list.js';
-import { pack, unpackList } from '../codec/message-pack.js';
+import type { LogIndex, LogPosition, Term } from '../../../lib/position.js';
+import { packListApart } from '../../codec/flat-list.js';
+import { pack, unpackList } from '../../codec/message-pack.js';
 
 export interface CommandBatch {
   readonly term: Term;

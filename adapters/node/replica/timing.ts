@@ -1,7 +1,11 @@
 /** The timers and the waits of a node that follow from its option `electionTimeoutMs`. */
-import type { ElectionTimeout, ElectionTimes } from '../clock/clock.js';
-import { defaultElectionTimeoutMs, defaultHeartbeatMs, electionTimesOf } from '../clock/clock.js';
-import { maxDelayMs } from '../clock/turn-scheduler.js';
+import type { ElectionTimeout, ElectionTimes } from '../../clock/clock.js';
+import {
+  defaultElectionTimeoutMs,
+  defaultHeartbeatMs,
+  electionTimesOf,
+} from '../../clock/clock.js';
+import { maxDelayMs } from '../../clock/turn-scheduler.js';
 
 export interface Timing {
   readonly electionTimeoutMs: ElectionTimes;

@@ -1,4 +1,4 @@
-import { shared } from '../shared.js';
+import { shared } from '../../shared.js';
 
 /**
  * The `onWarning` of each node, for recipes. The key is the `status$` of its handle, which all

@@ -1,8 +1,8 @@
 /** Keeps a digest of the state while clients watch it, so that they can check their own state. */
 import { Subscription } from 'rxjs';
-import type { LogIndex } from '../../lib/position.js';
-import { currentScheduler } from '../clock/turn-scheduler.js';
-import { StateDigest } from '../codec/state-digest.js';
+import type { LogIndex } from '../../../lib/position.js';
+import { currentScheduler } from '../../clock/turn-scheduler.js';
+import { StateDigest } from '../../codec/state-digest.js';
 import type { ChangeSource } from './requests/changes.js';
 
 export interface DigestAt {

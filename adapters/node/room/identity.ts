@@ -7,11 +7,11 @@
  */
 import type { Observable } from 'rxjs';
 import { AsyncSubject, defer, filter, map, mergeWith, Subject, tap } from 'rxjs';
-import type { HardState, StorageAction } from '../../lib/action.js';
-import type { NodeId } from '../../lib/position.js';
-import { crc32 } from '../codec/checksum.js';
+import type { HardState, StorageAction } from '../../../lib/action.js';
+import type { NodeId } from '../../../lib/position.js';
+import { crc32 } from '../../codec/checksum.js';
 import { randomHex } from '../rpc/history.js';
-import { StoreError } from '../storage/store.js';
+import { StoreError } from '../../storage/store.js';
 import type { RoomStore } from './options.js';
 
 export interface Identity {

@@ -5,10 +5,10 @@
  */
 import type { Observable } from 'rxjs';
 import { filter, first, merge, switchMap, take, timer } from 'rxjs';
-import { clusterOf } from '../../lib/cluster-config.js';
-import { entriesOf } from '../../lib/entries.js';
-import type { AppendEntriesCall } from '../../lib/message.js';
-import { NotApplied } from '../errors.js';
+import { clusterOf } from '../../../lib/cluster-config.js';
+import { entriesOf } from '../../../lib/entries.js';
+import type { AppendEntriesCall } from '../../../lib/message.js';
+import { NotApplied } from '../../errors.js';
 import { onEach } from '../replica/duties/duty.js';
 import type { NodeView } from '../replica/node-view.js';
 import { historyAfter, randomId } from './identity.js';

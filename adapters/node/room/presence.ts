@@ -5,11 +5,11 @@
  */
 import { map, Observable, Subject } from 'rxjs';
 import * as v from 'valibot';
-import { ConfigError } from '../../lib/config.js';
-import type { NodeId } from '../../lib/position.js';
-import { origin } from '../../lib/position.js';
-import { frameVersion } from '../network/channel/frames.js';
-import type { Channel, Listener, PeerChannel } from '../network/channel/options.js';
+import { ConfigError } from '../../../lib/config.js';
+import type { NodeId } from '../../../lib/position.js';
+import { origin } from '../../../lib/position.js';
+import { frameVersion } from '../../network/channel/frames.js';
+import type { Channel, Listener, PeerChannel } from '../../network/channel/options.js';
 import { isAbout } from './about.js';
 import type { Identity } from './identity.js';
 import { areRelated, idPattern } from './identity.js';

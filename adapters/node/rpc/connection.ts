@@ -4,11 +4,11 @@
  */
 import type { Observable, SchedulerLike } from 'rxjs';
 import { Subscription, timer } from 'rxjs';
-import { ticks } from '../clock/ticks.js';
-import { currentScheduler } from '../clock/turn-scheduler.js';
-import type { Receiver } from '../clock/virtual-time.js';
-import { DecodeError } from '../codec/values.js';
-import { errorMessage, ConnectionLost } from '../errors.js';
+import { ticks } from '../../clock/ticks.js';
+import { currentScheduler } from '../../clock/turn-scheduler.js';
+import type { Receiver } from '../../clock/virtual-time.js';
+import { DecodeError } from '../../codec/values.js';
+import { errorMessage, ConnectionLost } from '../../errors.js';
 import type { HistoryCheck } from './followed-history.js';
 import type { Identity } from './identity.js';
 import { encodeIdentity } from './identity.js';

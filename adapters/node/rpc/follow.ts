@@ -12,9 +12,9 @@ import {
   timeout,
   timer,
 } from 'rxjs';
-import type { LogIndex } from '../../lib/position.js';
-import { currentScheduler } from '../clock/turn-scheduler.js';
-import { errorMessage, NotApplied } from '../errors.js';
+import type { LogIndex } from '../../../lib/position.js';
+import { currentScheduler } from '../../clock/turn-scheduler.js';
+import { errorMessage, NotApplied } from '../../errors.js';
 import type { Dialer } from './connection.js';
 import { SocketConnection } from './connection.js';
 import type { HistoryCheck } from './followed-history.js';

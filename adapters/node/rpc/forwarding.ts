@@ -18,10 +18,10 @@ import {
   take,
   timer,
 } from 'rxjs';
-import type { NodeId } from '../../lib/position.js';
-import { currentScheduler } from '../clock/turn-scheduler.js';
-import type { Receiver } from '../clock/virtual-time.js';
-import { isPromise } from '../codec/realms.js';
+import type { NodeId } from '../../../lib/position.js';
+import { currentScheduler } from '../../clock/turn-scheduler.js';
+import type { Receiver } from '../../clock/virtual-time.js';
+import { isPromise } from '../../codec/realms.js';
 import {
   CommandFailed,
   CommandTooLarge,
@@ -30,9 +30,9 @@ import {
   RequestError,
   OutcomeUnknown,
   Overloaded,
-} from '../state-machine/state-machine.js';
-import { errorMessage, StateFull } from '../errors.js';
-import { Unrepeatable } from '../state-machine/checks/unrepeatable.js';
+} from '../../state-machine/state-machine.js';
+import { errorMessage, StateFull } from '../../errors.js';
+import { Unrepeatable } from '../../state-machine/checks/unrepeatable.js';
 import type { Identity } from './identity.js';
 import type { Connection } from './connection.js';
 import type { Failure, Protocol, Typed } from './protocol.js';

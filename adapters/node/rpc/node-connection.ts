@@ -1,6 +1,6 @@
 /** Connects a Node process to a node: for the command line, and for other nodes. */
-import { openSocket } from '../network/websocket/connection.js';
-import type { DialTls } from '../network/websocket/options.js';
+import { openSocket } from '../../network/websocket/connection.js';
+import type { DialTls } from '../../network/websocket/options.js';
 import type { Connection, ConnectionOptions, Dialer } from './connection.js';
 import { SocketConnection } from './connection.js';
 import type { Protocol, Typed } from './protocol.js';

@@ -13,18 +13,18 @@
  * All frames are MessagePack, on WebSockets at the path `/client`. Raft messages use another path
  * and format. The name of the WebSocket subprotocol is the version.
  */
-import type { NodeId } from '../../lib/position.js';
-import { packList } from '../codec/flat-list.js';
-import { DecodeError, unpackList } from '../codec/message-pack.js';
-import { errorMessage, StateFull } from '../errors.js';
-import type { RequestError } from '../state-machine/state-machine.js';
+import type { NodeId } from '../../../lib/position.js';
+import { packList } from '../../codec/flat-list.js';
+import { DecodeError, unpackList } from '../../codec/message-pack.js';
+import { errorMessage, StateFull } from '../../errors.js';
+import type { RequestError } from '../../state-machine/state-machine.js';
 import {
   CommandFailed,
   NotApplied,
   NotLeader,
   OutcomeUnknown,
   Overloaded,
-} from '../state-machine/state-machine.js';
+} from '../../state-machine/state-machine.js';
 import type { HistoryCheck } from './followed-history.js';
 
 export const clientPath = '/client';

@@ -1,10 +1,10 @@
 /** The pending requests of one connection: gathers them into frames, and matches the answers. */
 import type { SchedulerLike } from 'rxjs';
 import { Observable } from 'rxjs';
-import { turnScheduler } from '../clock/turn-scheduler.js';
-import type { Receiver } from '../clock/virtual-time.js';
-import { ConnectionLost } from '../errors.js';
-import { PendingMap } from '../pending-map.js';
+import { turnScheduler } from '../../clock/turn-scheduler.js';
+import type { Receiver } from '../../clock/virtual-time.js';
+import { ConnectionLost } from '../../errors.js';
+import { PendingMap } from '../../pending-map.js';
 import type { HistoryCheck } from './followed-history.js';
 import type { Failure, Protocol, Typed } from './protocol.js';
 import {

@@ -1,5 +1,5 @@
 /** When a request is tried again: the rule of clients, the command line and forwarding nodes. */
-import { ConnectionLost, errorMessage } from '../errors.js';
+import { ConnectionLost, errorMessage } from '../../errors.js';
 import type { Failure, Protocol, RefusalReason, Typed } from './protocol.js';
 import { isCertain, isFailure } from './protocol.js';
 

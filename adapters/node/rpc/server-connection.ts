@@ -1,9 +1,9 @@
 /** The node's side of one client connection: answers requests within limits. */
-import { currentScheduler } from '../clock/turn-scheduler.js';
-import { errorMessage } from '../errors.js';
-import { closeCode, closeReason, pulse } from '../network/websocket/connection.js';
-import type { FairLimit } from '../network/fair-limit.js';
-import { clientOf, isAnonymous } from '../network/websocket/fair-limit.js';
+import { currentScheduler } from '../../clock/turn-scheduler.js';
+import { errorMessage } from '../../errors.js';
+import { closeCode, closeReason, pulse } from '../../network/websocket/connection.js';
+import type { FairLimit } from '../../network/fair-limit.js';
+import { clientOf, isAnonymous } from '../../network/websocket/fair-limit.js';
 import type { Admission } from './admission.js';
 import { ownProgram } from './admission.js';
 import type { Identity } from './identity.js';

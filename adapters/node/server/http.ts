@@ -5,9 +5,9 @@
 import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { firstValueFrom, fromEvent, Observable, race, timer } from 'rxjs';
-import { errorMessage } from '../errors.js';
-import { FairLimit } from '../network/fair-limit.js';
-import { clientOf, isSpare, refusalDelayMs } from '../network/websocket/fair-limit.js';
+import { errorMessage } from '../../errors.js';
+import { FairLimit } from '../../network/fair-limit.js';
+import { clientOf, isSpare, refusalDelayMs } from '../../network/websocket/fair-limit.js';
 import type { NodeStatus } from '../replica/protocol.js';
 import { Admission } from '../rpc/admission.js';
 import type { Identity } from '../rpc/identity.js';

@@ -1,6 +1,6 @@
 /** The face of the port, for apps. It needs Node. */
 export type { Identity } from '../rpc/identity.js';
-export { StoreError } from '../storage/store.js';
+export { StoreError } from '../../storage/store.js';
 export { validateAllowedOrigin } from './access.js';
 export type { ServerEvent } from './event-stream.js';
 export type { Route } from './http.js';

@@ -1,9 +1,9 @@
 /** Finds the name of the cluster that a node joins. */
 import type { Observable } from 'rxjs';
 import { defer, filter, firstValueFrom, map, merge, repeat, take } from 'rxjs';
-import type { DialTls } from '../network/websocket/options.js';
+import type { DialTls } from '../../network/websocket/options.js';
 import { peerConnectTimeoutMs } from '../rpc/node-connection.js';
-import { ownerOf } from '../storage/disk/disk-store.js';
+import { ownerOf } from '../../storage/disk/disk-store.js';
 import { askStatus } from './ask-node.js';
 import { plannedRecovery } from './recovery.js';
 

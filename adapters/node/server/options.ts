@@ -1,5 +1,5 @@
 /** The options of a node with a folder and a port. */
-import type { NodeId } from '../../lib/position.js';
+import type { NodeId } from '../../../lib/position.js';
 import type { Pieces } from '../replica/machine.js';
 import type { NodeOptions } from '../replica/options.js';
 import type { ProcedureFigures } from '../replica/procedure-figures.js';
@@ -10,7 +10,7 @@ import type { Failure } from '../rpc/protocol.js';
 import type { AppRequest, PageAnswer, PageRequest } from './dashboard/requests.js';
 import type { HostEvent } from './events.js';
 import type { OnRequest, Route } from './http.js';
-import type { DiskStore } from '../storage/disk/disk-store.js';
+import type { DiskStore } from '../../storage/disk/disk-store.js';
 import type { DiskSpace } from './monitoring/disk-space.js';
 import type { Meter } from './monitoring/open-telemetry.js';
 import type { AuditLabels } from './security/audit.js';

@@ -1,6 +1,6 @@
 /** How a node finds the other nodes, and asks them outside of the Raft protocol. */
-import { isMember } from '../../lib/cluster-config.js';
-import type { NodeId } from '../../lib/position.js';
+import { isMember } from '../../../lib/cluster-config.js';
+import type { NodeId } from '../../../lib/position.js';
 import type { AddressBook } from '../replica/duties/address-book.js';
 import type { ReplicaNode } from '../replica/replica-node.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';

@@ -2,13 +2,17 @@
 import { existsSync } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { origin } from '../../lib/position.js';
-import { hasReplicaMarks, markAsCopy, removeIdentities } from '../storage/disk/copy-detection.js';
-import { rejectUnmigrated } from '../storage/disk/first-release.js';
-import { lockFolder } from '../storage/disk/folder-lock.js';
-import { syncFolder, writeLostPosition } from '../storage/disk/folder.js';
-import { removeRecordsFile } from '../storage/disk/records-file.js';
-import { StoreError } from '../storage/store.js';
+import { origin } from '../../../lib/position.js';
+import {
+  hasReplicaMarks,
+  markAsCopy,
+  removeIdentities,
+} from '../../storage/disk/copy-detection.js';
+import { rejectUnmigrated } from '../../storage/disk/first-release.js';
+import { lockFolder } from '../../storage/disk/folder-lock.js';
+import { syncFolder, writeLostPosition } from '../../storage/disk/folder.js';
+import { removeRecordsFile } from '../../storage/disk/records-file.js';
+import { StoreError } from '../../storage/store.js';
 import type { FolderKind } from './folder-kind.js';
 import { keepOldFiles, noData, withStoppedNode } from './new-cluster.js';
 import { removeRecoveryPlan } from './recovery.js';

@@ -5,8 +5,8 @@
  *     recorded    lab/recording.ts                    ├─► History ─► ring, logs, story, diagram
  *     live        server/dashboard/page/timeline.ts   ┘
  */
-import type { Role } from '../../lib/action.js';
-import type { ClusterConfig } from '../../lib/cluster-config.js';
+import type { Role } from '../../../lib/action.js';
+import type { ClusterConfig } from '../../../lib/cluster-config.js';
 import type { MessageSummary } from './message-kinds.js';
 
 export interface History<View extends NodeView = NodeView> {

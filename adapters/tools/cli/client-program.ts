@@ -6,12 +6,12 @@
  */
 import type { Command } from 'commander';
 import { addAppCommands } from './app/commands.js';
-import { addClusterCommands } from './cluster-commands.js';
-import { addKeyCommands } from './key-commands.js';
-import { addListCommand } from './list-command.js';
+import { addClusterCommands } from './cluster/cluster-commands.js';
+import { addKeyCommands } from './keys/key-commands.js';
+import { addListCommand } from './keys/list-command.js';
 import { runProgram } from './run-program.js';
-import { addTxnCommand } from './txn-command.js';
-import { addWatchCommand } from './watch-command.js';
+import { addTxnCommand } from './keys/txn-command.js';
+import { addWatchCommand } from './keys/watch-command.js';
 
 export function addClientCommands(program: Command): void {
   addKeyCommands(program);

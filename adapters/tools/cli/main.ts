@@ -1,5 +1,8 @@
 #!/usr/bin/env node
-/** Starts the program `rxraft` from one of the two bundles that `bundle.mjs` builds. */
+/**
+ * Starts the program `rxraft` from one of the two bundles that `bundle.mjs` builds. That script
+ * also copies this file to `dist/adapters/cli/`, where it runs.
+ */
 import type * as Program from './program.js';
 
 /** What `client-program.ts` answers. Its bundle contains its packages, and so starts faster. */

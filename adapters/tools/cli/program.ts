@@ -9,25 +9,25 @@ import { InvalidArgumentError } from 'commander';
 import { fromEvent, merge, ReplaySubject, take } from 'rxjs';
 import { addSimulateCommand } from '../testing/campaign/command.js';
 import { addAppCommands } from './app/commands.js';
-import { addBackupCommands } from './backup-commands.js';
-import { defaultPorts, nodeList } from './client-commands.js';
-import { addCertsCommand } from './certs-command.js';
-import { addClusterCommands } from './cluster-commands.js';
-import { addKeyCommands } from './key-commands.js';
-import { addListCommand } from './list-command.js';
-import { addTxnCommand } from './txn-command.js';
-import { addWatchCommand } from './watch-command.js';
-import { addExportCommand } from './export-command.js';
-import { addImportCommand } from './import-command.js';
-import { addLoginCommand } from './login-command.js';
-import { addMigrateCommand } from './migrate-command.js';
-import { addLabCommand } from './lab-command.js';
+import { addBackupCommands } from './restore/backup-commands.js';
+import { defaultPorts, nodeList } from './shell/client-commands.js';
+import { addCertsCommand } from './cluster/certs-command.js';
+import { addClusterCommands } from './cluster/cluster-commands.js';
+import { addKeyCommands } from './keys/key-commands.js';
+import { addListCommand } from './keys/list-command.js';
+import { addTxnCommand } from './keys/txn-command.js';
+import { addWatchCommand } from './keys/watch-command.js';
+import { addExportCommand } from './export/export-command.js';
+import { addImportCommand } from './import/import-command.js';
+import { addLoginCommand } from './cluster/login-command.js';
+import { addMigrateCommand } from './migrate/migrate-command.js';
+import { addLabCommand } from './serve/lab-command.js';
 import { addHistoryCommand } from './past/history-command.js';
 import { addVerifyCommand } from './past/verify-command.js';
-import { addRelayCommand } from './relay-command.js';
-import { addReplayCommand } from './replay-command.js';
-import { addRehearseCommand } from './rehearse-command.js';
-import type { ArchiveFlags } from './node-options.js';
+import { addRelayCommand } from './serve/relay-command.js';
+import { addReplayCommand } from './cluster/replay-command.js';
+import { addRehearseCommand } from './rehearse/rehearse-command.js';
+import type { ArchiveFlags } from './serve/node-options.js';
 import {
   archiveOf,
   clusterName,
@@ -39,7 +39,7 @@ import {
   integerAtLeast,
   positiveInteger,
   startMembers,
-} from './node-options.js';
+} from './serve/node-options.js';
 import { runProgram } from './run-program.js';
 
 interface StartFlags extends NodeFlags {
@@ -101,7 +101,7 @@ function addServerCommands(program: Command): void {
     .option('--page <port>', 'port of the dashboard (7100, or any free port)', portNumber)
     .action(async (flags: StartFlags) => {
       const members = startMembers(flags.ports);
-      const { start } = await import('./start.js');
+      const { start } = await import('./serve/start.js');
       const stop$ = new ReplaySubject<unknown>(1);
       const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'];
       // Stay subscribed: without a listener a second Ctrl-C would end the process at once.
@@ -176,7 +176,7 @@ function addServerCommands(program: Command): void {
       positiveInteger,
     )
     .action(async (flags: Parameters<typeof nodeOptions>[0]) => {
-      const { nodeProcess } = await import('./node-process.js');
+      const { nodeProcess } = await import('./serve/node-process.js');
       await nodeProcess(nodeOptions(flags));
       process.exit();
     });

@@ -2,13 +2,13 @@
 import { readFileSync } from 'node:fs';
 import { styleText } from 'node:util';
 import { Command, CommanderError } from 'commander';
-import { stripControlCharsInLines, wrapped } from '../codec/text.js';
-import { errorMessage, OutcomeUnknown } from '../errors.js';
+import { stripControlCharsInLines, wrapped } from '../../codec/text.js';
+import { errorMessage, OutcomeUnknown } from '../../errors.js';
 import { preferLocalApp } from './app/find-app.js';
-import { UsageError } from './input.js';
-import { acceptLists, refuseRepeats } from './lists.js';
-import { flushAndExit, exitCodes, reportPartialWrites } from './output.js';
-import { keepOwnerOfData } from './sudo.js';
+import { UsageError } from './keys/input.js';
+import { acceptLists, refuseRepeats } from './shell/lists.js';
+import { flushAndExit, exitCodes, reportPartialWrites } from './shell/output.js';
+import { keepOwnerOfData } from './shell/sudo.js';
 
 const examples = `Examples:
   $ rxraft start                      three local nodes

@@ -6,9 +6,9 @@ import type {
   LogPosition,
   Message,
   Role,
-} from '../../lib/index.js';
-import { entriesOf } from '../../lib/index.js';
-import { summaryOf } from '../views/message-kinds.js';
+} from '../../../lib/index.js';
+import { entriesOf } from '../../../lib/index.js';
+import { summaryOf } from '../../node/views/message-kinds.js';
 import type { SentMessage } from './run/history.js';
 
 export interface TracedEntries {

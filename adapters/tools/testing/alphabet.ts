@@ -35,8 +35,8 @@ import type {
   Snapshot,
   TimeoutNow,
   Trial,
-} from '../../lib/index.js';
-import { clusterOf, origin } from '../../lib/index.js';
+} from '../../../lib/index.js';
+import { clusterOf, origin } from '../../../lib/index.js';
 
 type TestInput = Input<string, string>;
 type TestAction = Action<string, string>;

@@ -1,16 +1,16 @@
 /** A key-value store in memory, for the tests of programs that use one. */
 import { asyncScheduler } from 'rxjs';
-import type { NodeId } from '../../lib/position.js';
-import { extendDiagramTo, inBackground } from '../clock/diagram-end.js';
-import { wallClockOf } from '../clock/turn-scheduler.js';
-import type { KeyValueNode } from '../key-value/local.js';
-import { localTransport } from '../key-value/local.js';
-import { keyValueMachine } from '../key-value/machine.js';
-import type { Transport } from '../key-value/methods.js';
-import { storeMethods } from '../key-value/methods.js';
-import type { KeyValueCodecs } from '../key-value/typed-transactions.js';
-import { handleOf } from '../replica/handle.js';
-import { Store } from '../store/index.js';
+import type { NodeId } from '../../../lib/position.js';
+import { extendDiagramTo, inBackground } from '../../clock/diagram-end.js';
+import { wallClockOf } from '../../clock/turn-scheduler.js';
+import type { KeyValueNode } from '../../data/key-value/local.js';
+import { localTransport } from '../../data/key-value/local.js';
+import { keyValueMachine } from '../../data/key-value/machine.js';
+import type { Transport } from '../../data/key-value/methods.js';
+import { storeMethods } from '../../data/key-value/methods.js';
+import type { KeyValueCodecs } from '../../data/key-value/typed-transactions.js';
+import { handleOf } from '../../node/replica/handle.js';
+import { Store } from '../../data/store/index.js';
 import type { Member, MemoryClusterOptions } from './memory-cluster.js';
 import { MemoryCluster } from './memory-cluster.js';
 

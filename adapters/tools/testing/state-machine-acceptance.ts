@@ -4,13 +4,13 @@
  */
 import type { OperatorFunction } from 'rxjs';
 import { filter, firstValueFrom, ReplaySubject, Subject } from 'rxjs';
-import type { StateMachineAction } from '../../lib/action.js';
-import { clusterOf } from '../../lib/cluster-config.js';
-import type { LogEntry } from '../../lib/entries.js';
-import { entriesOf, lastPosition } from '../../lib/entries.js';
-import type { StateMachineInput } from '../../lib/input.js';
-import type { LogPosition, Term } from '../../lib/position.js';
-import { origin } from '../../lib/position.js';
+import type { StateMachineAction } from '../../../lib/action.js';
+import { clusterOf } from '../../../lib/cluster-config.js';
+import type { LogEntry } from '../../../lib/entries.js';
+import { entriesOf, lastPosition } from '../../../lib/entries.js';
+import type { StateMachineInput } from '../../../lib/input.js';
+import type { LogPosition, Term } from '../../../lib/position.js';
+import { origin } from '../../../lib/position.js';
 import { check, checkEqual } from './check.js';
 
 /**

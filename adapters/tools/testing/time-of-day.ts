@@ -13,15 +13,15 @@ import {
   switchMap,
   timeout,
 } from 'rxjs';
-import type { Calls } from '../app/client/api.js';
-import type { AppState } from '../app/data/app-state.js';
-import { Reader } from '../app/data/reader.js';
-import { cancelCall } from '../app/wire/frames.js';
-import { queueOf } from '../app/leader/timer-queue.js';
-import { nextDue } from '../app/leader/timers.js';
-import { runningTestScheduler } from '../clock/diagram-end.js';
-import { turnScheduler, wallClockOf } from '../clock/turn-scheduler.js';
-import { observablePromise } from '../clock/virtual-time.js';
+import type { Calls } from '../../data/app/client/api.js';
+import type { AppState } from '../../data/app/data/app-state.js';
+import { Reader } from '../../data/app/data/reader.js';
+import { cancelCall } from '../../data/app/wire/frames.js';
+import { queueOf } from '../../data/app/leader/background/timer-queue.js';
+import { nextDue } from '../../data/app/leader/background/timers.js';
+import { runningTestScheduler } from '../../clock/diagram-end.js';
+import { turnScheduler, wallClockOf } from '../../clock/turn-scheduler.js';
+import { observablePromise } from '../../clock/virtual-time.js';
 
 /** A node on the side of the majority. */
 interface Witness {

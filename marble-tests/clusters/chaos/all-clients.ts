@@ -1,5 +1,5 @@
 /** All clients of the key-value workload. They use every interface of the server. */
-import { Random } from '../../adapters/testing/simulation/faults.js';
+import { Random } from '../../../adapters/tools/testing/simulation/faults.js';
 import { ChaosClient } from './client.js';
 import type { ChaosCluster } from './chaos-cluster.js';
 import type { HistoryFile } from './history-file.js';

@@ -1,10 +1,10 @@
 /** Clients that transfer between accounts, list them, and watch from their lists. */
 import { Subscription } from 'rxjs';
 import { WebSocket } from 'ws';
-import { keyValueClient } from '../../adapters/key-value/client.js';
-import { Random } from '../../adapters/testing/simulation/faults.js';
-import type { Store } from '../key-value/bank.js';
-import { Bank } from '../key-value/bank.js';
+import { keyValueClient } from '../../../adapters/data/key-value/client.js';
+import { Random } from '../../../adapters/tools/testing/simulation/faults.js';
+import type { Store } from '../../data/key-value/bank.js';
+import { Bank } from '../../data/key-value/bank.js';
 import { formatCounts } from './campaign.js';
 import type { ChaosCluster } from './chaos-cluster.js';
 import { leaderMs } from './wait-for-leader.js';

@@ -6,9 +6,9 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as turn, setTimeout as sleep } from 'node:timers/promises';
-import { replaySteps } from '../trace/replay.js';
-import { Violation } from '../trace/rules.js';
-import { linesOfFile } from '../trace/trace-lines.js';
+import { replaySteps } from '../../trace/replay.js';
+import { Violation } from '../../trace/rules.js';
+import { linesOfFile } from '../../trace/trace-lines.js';
 import type { Workload } from './workload.js';
 import { ChaosCluster } from './chaos-cluster.js';
 import { checkLinearizability } from './check-linearizability.js';

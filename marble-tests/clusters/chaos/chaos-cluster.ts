@@ -2,15 +2,15 @@
 import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { NodeStatus } from '../../adapters/replica/protocol.js';
-import { askStatus } from '../../adapters/server/ask-node.js';
-import { freePorts, program as built, until } from '../cluster/cluster.js';
-import { Random } from '../../adapters/testing/simulation/faults.js';
+import type { NodeStatus } from '../../../adapters/node/replica/protocol.js';
+import { askStatus } from '../../../adapters/node/server/ask-node.js';
+import { freePorts, program as built, until } from '../processes/cluster.js';
+import { Random } from '../../../adapters/tools/testing/simulation/faults.js';
 import { stamp } from './clock.js';
 import type { MemberOptions } from './member.js';
 import { Member } from './member.js';
 import { clear, LinkProxy } from './proxy.js';
-import { freeAddresses } from '../free-addresses.js';
+import { freeAddresses } from '../../free-addresses.js';
 
 /** The timeout of a status request. */
 const statusMs = 2000;

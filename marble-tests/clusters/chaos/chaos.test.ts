@@ -9,7 +9,7 @@
  * nodes, fills and stalls their disks, fails syncs, cuts and delays links, and changes members. It
  * also checks the guarantees of watches, recipes and apps.
  *
- * The model that checks the traces (../trace/model.ts) shares no code with the product. If Go is
+ * The model that checks the traces (../../trace/model.ts) shares no code with the product. If Go is
  * installed, porcupine (https://github.com/anishathalye/porcupine) also judges the operations on
  * keys. The checkers have their own tests: they get histories with known faults, and must report
  * each.
@@ -21,7 +21,7 @@ import { fileFaults } from './file-faults.js';
 import { keyValueWorkload } from './key-value-workload.js';
 import { replicaWorkload } from './replicas/workload.js';
 import { timeoutMs, roundsOf } from './rounds.js';
-import { shareOf } from '../search.js';
+import { shareOf } from '../../search.js';
 
 const kinds = [
   { nodes: 3, changes: false },

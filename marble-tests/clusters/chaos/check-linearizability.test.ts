@@ -1,7 +1,7 @@
 /** The check of a history without Go. `linearizability/porcupine` has the tests that need it. */
 import { join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
-import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
+import { cleanUp, temporaryFolder } from '../processes/cluster.js';
 import { checkLinearizability } from './check-linearizability.js';
 import { HistoryFile } from './history-file.js';
 

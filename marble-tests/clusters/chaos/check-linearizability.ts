@@ -1,8 +1,11 @@
 /** Checks the history of a chaos run with our checker and, if Go is installed, with porcupine. */
-import { errorMessage } from '../../adapters/errors.js';
-import { checkHistory, describeFailure } from '../../adapters/testing/linearizability/checker.js';
-import type { Operation } from '../../adapters/testing/linearizability/history.js';
-import { hasGo, judge } from '../linearizability/porcupine/judge.js';
+import { errorMessage } from '../../../adapters/errors.js';
+import {
+  checkHistory,
+  describeFailure,
+} from '../../../adapters/tools/testing/linearizability/checker.js';
+import type { Operation } from '../../../adapters/tools/testing/linearizability/history.js';
+import { hasGo, judge } from '../../tools/linearizability/porcupine/judge.js';
 import { toCheckable } from './history-file.js';
 
 /** Our checker gets the operations, and porcupine the file that lists them. */

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
+import { cleanUp, temporaryFolder } from '../processes/cluster.js';
 import { checkRecipes } from './replicas/check-recipes.js';
 import { StateHistory } from './replicas/state-history.js';
 

@@ -1,8 +1,8 @@
 /** Checks what the clients of the chaos suite record. */
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
-import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
-import { Random } from '../../adapters/testing/simulation/faults.js';
+import { cleanUp, temporaryFolder } from '../processes/cluster.js';
+import { Random } from '../../../adapters/tools/testing/simulation/faults.js';
 import { ChaosClient } from './client.js';
 import { now } from './clock.js';
 import { HistoryFile } from './history-file.js';

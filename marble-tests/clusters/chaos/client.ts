@@ -1,7 +1,7 @@
 /** A client that sends random requests and records their outcomes. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Operation } from '../../adapters/testing/linearizability/history.js';
-import type { Random } from '../../adapters/testing/simulation/faults.js';
+import type { Operation } from '../../../adapters/tools/testing/linearizability/history.js';
+import type { Random } from '../../../adapters/tools/testing/simulation/faults.js';
 import { now } from './clock.js';
 import type { HistoryFile } from './history-file.js';
 import type {

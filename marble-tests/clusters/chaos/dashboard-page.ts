@@ -2,16 +2,16 @@
 import type { Observable, Subscription } from 'rxjs';
 import { BehaviorSubject, merge, share, tap } from 'rxjs';
 import { WebSocket } from 'ws';
-import type { Members } from '../../adapters/server/dashboard/page/members.js';
-import { connectToMembers } from '../../adapters/server/dashboard/page/members.js';
+import type { Members } from '../../../adapters/node/server/dashboard/page/members.js';
+import { connectToMembers } from '../../../adapters/node/server/dashboard/page/members.js';
 import type {
   ConnectionOptions,
   ConnectionEvent,
-} from '../../adapters/server/dashboard/page/connection.js';
-import { connectToNode } from '../../adapters/server/dashboard/page/connection.js';
-import { Model } from '../../adapters/server/dashboard/page/model.js';
-import { Requests } from '../../adapters/server/dashboard/page/requests.js';
-import type { DashboardConnection, DashboardChecker } from '../views/checker.js';
+} from '../../../adapters/node/server/dashboard/page/connection.js';
+import { connectToNode } from '../../../adapters/node/server/dashboard/page/connection.js';
+import { Model } from '../../../adapters/node/server/dashboard/page/model.js';
+import { Requests } from '../../../adapters/node/server/dashboard/page/requests.js';
+import type { DashboardConnection, DashboardChecker } from '../../node/views/checker.js';
 
 export interface PageOptions {
   readonly name: string;

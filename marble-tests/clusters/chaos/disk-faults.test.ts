@@ -3,8 +3,8 @@
  * the chaos suite really injects disk faults.
  */
 import { afterEach, expect, it } from 'vitest';
-import { until } from '../cluster/cluster.js';
-import { get, LoadClient, put } from '../cluster/load.js';
+import { until } from '../processes/cluster.js';
+import { get, LoadClient, put } from '../processes/load.js';
 import { ChaosCluster } from './chaos-cluster.js';
 import type { DiskFault } from './member.js';
 

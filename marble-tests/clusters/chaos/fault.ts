@@ -1,5 +1,5 @@
 /** A fault is injected into a cluster, and undone later. */
-import type { Random } from '../../adapters/testing/simulation/faults.js';
+import type { Random } from '../../../adapters/tools/testing/simulation/faults.js';
 import type { ChaosCluster } from './chaos-cluster.js';
 
 /** What a fault needs to run. */

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isRecordsFile, removeRecordsFile } from '../../adapters/storage/disk/records-file.js';
+import { isRecordsFile, removeRecordsFile } from '../../../adapters/storage/disk/records-file.js';
 import type { Fault, FaultContext } from './fault.js';
 import type { Member } from './member.js';
 

@@ -3,11 +3,11 @@
  * node keeps, and the current values do not fit into one answer.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import { connect } from '../../adapters/rpc/node-connection.js';
-import type { NodeConnection } from '../cluster/load.js';
-import { askOn, put } from '../cluster/load.js';
-import { Random } from '../../adapters/testing/simulation/faults.js';
+import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
+import { connect } from '../../../adapters/node/rpc/node-connection.js';
+import type { NodeConnection } from '../processes/load.js';
+import { askOn, put } from '../processes/load.js';
+import { Random } from '../../../adapters/tools/testing/simulation/faults.js';
 import { now } from './clock.js';
 import type { ChaosCluster } from './chaos-cluster.js';
 import type { HistoryFile } from './history-file.js';

@@ -2,9 +2,12 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
-import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
-import { checkHistory, checkLines } from '../../adapters/testing/linearizability/checker.js';
-import type { Operation } from '../../adapters/testing/linearizability/history.js';
+import { cleanUp, temporaryFolder } from '../processes/cluster.js';
+import {
+  checkHistory,
+  checkLines,
+} from '../../../adapters/tools/testing/linearizability/checker.js';
+import type { Operation } from '../../../adapters/tools/testing/linearizability/history.js';
 import { now } from './clock.js';
 import { toCheckable, HistoryFile } from './history-file.js';
 

@@ -2,7 +2,7 @@
  * The operations of all clients, in the order in which they ended, also as JSON lines in a file.
  */
 import { appendFileSync } from 'node:fs';
-import type { Operation } from '../../adapters/testing/linearizability/history.js';
+import type { Operation } from '../../../adapters/tools/testing/linearizability/history.js';
 
 const flushLines = 500;
 

@@ -2,7 +2,7 @@
  * Keeps a connection of a watcher open for a random time, with pauses in which it does not read.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Random } from '../../adapters/testing/simulation/faults.js';
+import type { Random } from '../../../adapters/tools/testing/simulation/faults.js';
 
 export interface PausableConnection {
   /** Resolves when the connection has ended. */

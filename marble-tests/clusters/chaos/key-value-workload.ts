@@ -1,10 +1,10 @@
 /** The key-value server, with clients of every interface, watchers and dashboards. */
-import { askOn, get } from '../cluster/load.js';
-import { program, until } from '../cluster/cluster.js';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import { connect } from '../../adapters/rpc/node-connection.js';
-import type { NodeStatus } from '../../adapters/replica/protocol.js';
-import { Random } from '../../adapters/testing/simulation/faults.js';
+import { askOn, get } from '../processes/load.js';
+import { program, until } from '../processes/cluster.js';
+import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
+import { connect } from '../../../adapters/node/rpc/node-connection.js';
+import type { NodeStatus } from '../../../adapters/node/replica/protocol.js';
+import { Random } from '../../../adapters/tools/testing/simulation/faults.js';
 import { now } from './clock.js';
 import { ChaosClient, keys } from './client.js';
 import type { RunningWorkload, Workload } from './workload.js';

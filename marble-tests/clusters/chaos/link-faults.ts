@@ -1,5 +1,5 @@
 /** Faults of the links between nodes: each set of links with each kind of fault. */
-import type { Random } from '../../adapters/testing/simulation/faults.js';
+import type { Random } from '../../../adapters/tools/testing/simulation/faults.js';
 import type { Fault, FaultContext } from './fault.js';
 import { shuffled } from './fault.js';
 import type { ChaosCluster, NodeLink } from './chaos-cluster.js';

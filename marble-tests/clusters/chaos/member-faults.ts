@@ -1,8 +1,8 @@
 /** Adds and removes nodes during all other faults. */
-import type { NodeRequest } from '../../adapters/replica/protocol.js';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import { connect } from '../../adapters/rpc/node-connection.js';
-import type { Answer } from '../rpc/answers.js';
+import type { NodeRequest } from '../../../adapters/node/replica/protocol.js';
+import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
+import { connect } from '../../../adapters/node/rpc/node-connection.js';
+import type { Answer } from '../../node/rpc/answers.js';
 import type { Fault, FaultContext } from './fault.js';
 import type { ChaosCluster } from './chaos-cluster.js';
 import type { Member } from './member.js';

@@ -3,8 +3,8 @@ import type { ChildProcess } from 'node:child_process';
 import { appendFileSync, rmSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../cluster/cluster.js';
-import { NodeProcess } from '../cluster/nodes.js';
+import { until } from '../processes/cluster.js';
+import { NodeProcess } from '../processes/nodes.js';
 import { stamp } from './clock.js';
 
 const imports = ['disk-faults.mjs', 'links.mjs'].flatMap((name) => [

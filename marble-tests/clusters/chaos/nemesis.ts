@@ -1,6 +1,6 @@
 /** Injects faults into the processes, disks, links and members of a cluster, chosen by a seed. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Random } from '../../adapters/testing/simulation/faults.js';
+import { Random } from '../../../adapters/tools/testing/simulation/faults.js';
 import type { Fault } from './fault.js';
 import { shuffled } from './fault.js';
 import type { ChaosCluster } from './chaos-cluster.js';

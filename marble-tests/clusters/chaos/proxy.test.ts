@@ -3,8 +3,8 @@ import type { AddressInfo, Server, Socket } from 'node:net';
 import { connect, createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { until } from '../cluster/cluster.js';
-import { Random } from '../../adapters/testing/simulation/faults.js';
+import { until } from '../processes/cluster.js';
+import { Random } from '../../../adapters/tools/testing/simulation/faults.js';
 import { clear, LinkProxy } from './proxy.js';
 
 /** Enough time for bytes to pass a clear link. */

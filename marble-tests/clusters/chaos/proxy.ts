@@ -1,7 +1,7 @@
 /** A link from one node to another, through a TCP proxy that can delay or drop the bytes. */
 import type { Server, Socket } from 'node:net';
 import { connect, createServer } from 'node:net';
-import type { Random } from '../../adapters/testing/simulation/faults.js';
+import type { Random } from '../../../adapters/tools/testing/simulation/faults.js';
 
 /** The state of a link. */
 export type LinkState =

@@ -1,5 +1,5 @@
 /** The rounds of the chaos suites: their lengths and seeds. */
-import { seed as firstSeed } from '../search.js';
+import { seed as firstSeed } from '../../search.js';
 
 /** The time of all suites together. */
 const allSeconds = numberOf('RXRAFT_CHAOS_SECONDS', 600);

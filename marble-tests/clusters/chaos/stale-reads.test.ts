@@ -1,6 +1,6 @@
 /** A stale read may return an old value, but not one that was never written. */
 import { expect, it } from 'vitest';
-import type { Operation } from '../../adapters/testing/linearizability/history.js';
+import type { Operation } from '../../../adapters/tools/testing/linearizability/history.js';
 import { checkStaleReads } from './stale-reads.js';
 
 const put: Operation = {

@@ -1,5 +1,5 @@
 /** Checks stale reads: each must return a value that was written to its key before. */
-import type { Operation } from '../../adapters/testing/linearizability/history.js';
+import type { Operation } from '../../../adapters/tools/testing/linearizability/history.js';
 
 /** The reads of values that no client had written yet, as text. */
 export function checkStaleReads(

@@ -1,6 +1,6 @@
 /** Waits for a stable leader after the faults. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { NodeStatus } from '../../adapters/replica/protocol.js';
+import type { NodeStatus } from '../../../adapters/node/replica/protocol.js';
 import type { ChaosCluster } from './chaos-cluster.js';
 
 /** An idle machine needs about two seconds once all nodes listen, a busy one far more. */

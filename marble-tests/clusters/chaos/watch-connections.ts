@@ -4,16 +4,16 @@
  */
 import type { ChildProcess } from 'node:child_process';
 import { WebSocket } from 'ws';
-import { RequestManager } from '../../adapters/rpc/request-manager.js';
-import { clientPath } from '../../adapters/rpc/protocol.js';
-import type { Answer } from '../../adapters/key-value/protocol.js';
-import { toNodeRequest, toStoreAnswer } from '../../adapters/key-value/protocol.js';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import type { KeyChange } from '../../adapters/store/commit.js';
-import type { WatchEvent as ClientEvent } from '../../adapters/key-value/client.js';
-import { keyValueClient } from '../../adapters/key-value/client.js';
-import { startProcess } from '../cluster/cluster.js';
-import type { Pair, Scope, WatchEvent } from '../watches/recording.js';
+import { RequestManager } from '../../../adapters/node/rpc/request-manager.js';
+import { clientPath } from '../../../adapters/node/rpc/protocol.js';
+import type { Answer } from '../../../adapters/data/key-value/protocol.js';
+import { toNodeRequest, toStoreAnswer } from '../../../adapters/data/key-value/protocol.js';
+import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
+import type { KeyChange } from '../../../adapters/data/store/commit.js';
+import type { WatchEvent as ClientEvent } from '../../../adapters/data/key-value/client.js';
+import { keyValueClient } from '../../../adapters/data/key-value/client.js';
+import { startProcess } from '../processes/cluster.js';
+import type { Pair, Scope, WatchEvent } from '../../data/watches/recording.js';
 import type { PausableConnection } from './keep-open.js';
 import { WatchOutputParser } from './watch-output.js';
 

@@ -1,6 +1,6 @@
 /** Checks the parser for the output of `rxraft watch --json`. */
 import { expect, it } from 'vitest';
-import type { WatchEvent } from '../watches/recording.js';
+import type { WatchEvent } from '../../data/watches/recording.js';
 import { WatchOutputParser } from './watch-output.js';
 
 function parse(

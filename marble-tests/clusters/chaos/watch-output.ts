@@ -1,5 +1,5 @@
 /** Parses the output of `rxraft watch --json`, where each line is one key of an entry. */
-import type { Pair, WatchEvent } from '../watches/recording.js';
+import type { Pair, WatchEvent } from '../../data/watches/recording.js';
 
 interface Line {
   readonly index: number;

@@ -1,7 +1,7 @@
 /** Watches keys during a campaign, over many connections, and records all answers. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Random } from '../../adapters/testing/simulation/faults.js';
-import type { Pair, Recording, Scope, WatchEvent } from '../watches/recording.js';
+import type { Random } from '../../../adapters/tools/testing/simulation/faults.js';
+import type { Pair, Recording, Scope, WatchEvent } from '../../data/watches/recording.js';
 import { shortenValue } from './heavy-writer.js';
 import type { ReadingPattern } from './keep-open.js';
 import { keepOpen } from './keep-open.js';

@@ -1,15 +1,15 @@
 /** Clients that watch keys during a campaign, and the checks of what they receive. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import { connect } from '../../adapters/rpc/node-connection.js';
-import { askOn, get } from '../cluster/load.js';
-import { until } from '../cluster/cluster.js';
-import type { Operation } from '../../adapters/testing/linearizability/history.js';
-import { Random } from '../../adapters/testing/simulation/faults.js';
-import { checkWatches, isUpToDate } from '../watches/checker.js';
-import type { Scope } from '../watches/recording.js';
-import { everything } from '../watches/recording.js';
+import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
+import { connect } from '../../../adapters/node/rpc/node-connection.js';
+import { askOn, get } from '../processes/load.js';
+import { until } from '../processes/cluster.js';
+import type { Operation } from '../../../adapters/tools/testing/linearizability/history.js';
+import { Random } from '../../../adapters/tools/testing/simulation/faults.js';
+import { checkWatches, isUpToDate } from '../../data/watches/checker.js';
+import type { Scope } from '../../data/watches/recording.js';
+import { everything } from '../../data/watches/recording.js';
 import { keys } from './client.js';
 import type { ChaosCluster } from './chaos-cluster.js';
 import { shortenValue } from './heavy-writer.js';

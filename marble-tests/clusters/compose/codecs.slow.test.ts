@@ -2,11 +2,11 @@
 import * as fc from 'fast-check';
 import { OrderedMap } from 'immutable';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { Codec } from '../../adapters/codec/values.js';
-import { byteCodec, valueCodec } from '../../adapters/codec/values.js';
-import { plainValue } from '../codec/arbitraries.js';
-import { awkward, worst } from '../codec/awkward.js';
-import { sized } from '../search.js';
+import type { Codec } from '../../../adapters/codec/values.js';
+import { byteCodec, valueCodec } from '../../../adapters/codec/values.js';
+import { plainValue } from '../../codec/arbitraries.js';
+import { awkward, worst } from '../../codec/awkward.js';
+import { sized } from '../../search.js';
 import { composable } from './parts.js';
 import type { Program } from './trio.js';
 import { range, Trio } from './trio.js';

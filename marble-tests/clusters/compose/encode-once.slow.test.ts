@@ -4,20 +4,20 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { TestContext } from 'vitest';
 import { describe, it, vi } from 'vitest';
-import { clock, turnScheduler } from '../../adapters/clock/index.js';
-import type { Codec } from '../../adapters/codec/values.js';
-import { valueCodec } from '../../adapters/codec/values.js';
+import { clock, turnScheduler } from '../../../adapters/clock/index.js';
+import type { Codec } from '../../../adapters/codec/values.js';
+import { valueCodec } from '../../../adapters/codec/values.js';
 import {
   broadcastChannel,
   channelNetwork,
-} from '../../adapters/network/channel/channel-network.js';
+} from '../../../adapters/network/channel/channel-network.js';
 import {
   acceptPeers,
   websocketNetwork,
-} from '../../adapters/network/websocket/websocket-network.js';
-import { stateMachine } from '../../adapters/state-machine/state-machine.js';
-import { diskStore } from '../../adapters/storage/disk/disk-store.js';
-import { loop, raft } from '../../lib/index.js';
+} from '../../../adapters/network/websocket/websocket-network.js';
+import { stateMachine } from '../../../adapters/state-machine/state-machine.js';
+import { diskStore } from '../../../adapters/storage/disk/disk-store.js';
+import { loop, raft } from '../../../lib/index.js';
 import { composable } from './parts.js';
 
 const { newPlace } = await composable();

@@ -1,7 +1,7 @@
 /** Whatever the state and the reducer, the first snapshot neither ends a cluster nor splits it. */
 import { List, OrderedMap } from 'immutable';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { saveAndLoad } from '../../adapters/storage/index.js';
+import { saveAndLoad } from '../../../adapters/storage/index.js';
 import type { AnyStore } from './parts.js';
 import { composable } from './parts.js';
 import type { Program } from './trio.js';

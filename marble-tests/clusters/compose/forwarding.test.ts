@@ -15,11 +15,15 @@ import {
 } from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { latency, memoryNetwork, partition } from '../../adapters/network/memory-network.js';
-import type { CustomReplicaOptions } from '../../adapters/reducer/custom-replica.js';
-import { ConfigError, customReplica, NotLeader } from '../../adapters/reducer/custom-replica.js';
-import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import { busNetwork } from '../../examples/bus-network.js';
+import { latency, memoryNetwork, partition } from '../../../adapters/network/memory-network.js';
+import type { CustomReplicaOptions } from '../../../adapters/node/reducer/custom-replica.js';
+import {
+  ConfigError,
+  customReplica,
+  NotLeader,
+} from '../../../adapters/node/reducer/custom-replica.js';
+import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
+import { busNetwork } from '../../../examples/bus-network.js';
 
 type Options = CustomReplicaOptions<number, number, number>;
 type Bytes = Uint8Array;

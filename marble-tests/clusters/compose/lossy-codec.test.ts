@@ -4,17 +4,20 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { filter, firstValueFrom, ignoreElements, Subject } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { clock } from '../../adapters/clock/clock.js';
-import type { Codec } from '../../adapters/codec/values.js';
-import { valueCodec } from '../../adapters/codec/values.js';
-import { channelNetwork, subjectChannel } from '../../adapters/network/channel/channel-network.js';
-import type { Reducer } from '../../adapters/state-machine/state-machine.js';
-import { stateMachine } from '../../adapters/state-machine/state-machine.js';
-import { diskStore } from '../../adapters/storage/disk/disk-store.js';
-import { memoryStore } from '../../adapters/storage/memory-store.js';
-import { ConfigError, loop, raft, selectRole, shareNode } from '../../lib/index.js';
-import { json } from '../codec/commands.js';
-import { outcomeOf } from '../stepped-time.js';
+import { clock } from '../../../adapters/clock/clock.js';
+import type { Codec } from '../../../adapters/codec/values.js';
+import { valueCodec } from '../../../adapters/codec/values.js';
+import {
+  channelNetwork,
+  subjectChannel,
+} from '../../../adapters/network/channel/channel-network.js';
+import type { Reducer } from '../../../adapters/state-machine/state-machine.js';
+import { stateMachine } from '../../../adapters/state-machine/state-machine.js';
+import { diskStore } from '../../../adapters/storage/disk/disk-store.js';
+import { memoryStore } from '../../../adapters/storage/memory-store.js';
+import { ConfigError, loop, raft, selectRole, shareNode } from '../../../lib/index.js';
+import { json } from '../../codec/commands.js';
+import { outcomeOf } from '../../stepped-time.js';
 
 type Batch = readonly object[];
 

@@ -17,12 +17,12 @@ import {
 } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { connect, paged, withRefusals } from '../../adapters/app/client/connect.js';
-import { defineApp } from '../../adapters/app/index.js';
-import { turnScheduler } from '../../adapters/clock/index.js';
-import { subjectChannel } from '../../adapters/network/channel/channel-network.js';
-import { memoryNetwork } from '../../adapters/network/memory-network.js';
-import type { Slice } from '../../adapters/recipes/index.js';
+import { connect, paged, withRefusals } from '../../../adapters/data/app/client/connect.js';
+import { defineApp } from '../../../adapters/data/app/index.js';
+import { turnScheduler } from '../../../adapters/clock/index.js';
+import { subjectChannel } from '../../../adapters/network/channel/channel-network.js';
+import { memoryNetwork } from '../../../adapters/network/memory-network.js';
+import type { Slice } from '../../../adapters/node/recipes/index.js';
 import {
   effects,
   jobs,
@@ -32,14 +32,14 @@ import {
   whileLeader,
   whileLocked,
   withEffects,
-} from '../../adapters/recipes/index.js';
-import { customReplica } from '../../adapters/reducer/custom-replica.js';
-import { room } from '../../adapters/room/room.js';
-import { memoryStore } from '../../adapters/storage/memory-store.js';
-import { AppCluster } from '../../adapters/testing/app-cluster.js';
-import { KeyValueCluster } from '../../adapters/testing/key-value-cluster.js';
-import { marbles } from '../marbles.js';
-import { sums } from '../room/group.js';
+} from '../../../adapters/node/recipes/index.js';
+import { customReplica } from '../../../adapters/node/reducer/custom-replica.js';
+import { room } from '../../../adapters/node/room/room.js';
+import { memoryStore } from '../../../adapters/storage/memory-store.js';
+import { AppCluster } from '../../../adapters/tools/testing/app-cluster.js';
+import { KeyValueCluster } from '../../../adapters/tools/testing/key-value-cluster.js';
+import { marbles } from '../../marbles.js';
+import { sums } from '../../node/room/group.js';
 
 /** Behind `concatMap`, the stack of Node has room for at most 1,500 requests. */
 const many = 3000;

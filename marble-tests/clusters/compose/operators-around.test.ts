@@ -14,17 +14,20 @@ import {
   tap,
 } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { clock } from '../../adapters/clock/clock.js';
-import { byteCodec } from '../../adapters/codec/values.js';
-import { channelNetwork, subjectChannel } from '../../adapters/network/channel/channel-network.js';
-import { memoryNetwork } from '../../adapters/network/memory-network.js';
-import { customReplica } from '../../adapters/reducer/custom-replica.js';
-import { stateMachine } from '../../adapters/state-machine/state-machine.js';
-import { memoryStore } from '../../adapters/storage/memory-store.js';
-import { alphabet } from '../../adapters/testing/index.js';
-import type { Input, RaftConfig } from '../../lib/index.js';
-import { clusterOf, entriesOf, lastIndex, loop, ofType, origin, raft } from '../../lib/index.js';
-import { VirtualRelay } from '../network/virtual-relay.js';
+import { clock } from '../../../adapters/clock/clock.js';
+import { byteCodec } from '../../../adapters/codec/values.js';
+import {
+  channelNetwork,
+  subjectChannel,
+} from '../../../adapters/network/channel/channel-network.js';
+import { memoryNetwork } from '../../../adapters/network/memory-network.js';
+import { customReplica } from '../../../adapters/node/reducer/custom-replica.js';
+import { stateMachine } from '../../../adapters/state-machine/state-machine.js';
+import { memoryStore } from '../../../adapters/storage/memory-store.js';
+import { alphabet } from '../../../adapters/tools/testing/index.js';
+import type { Input, RaftConfig } from '../../../lib/index.js';
+import { clusterOf, entriesOf, lastIndex, loop, ofType, origin, raft } from '../../../lib/index.js';
+import { VirtualRelay } from '../../network/virtual-relay.js';
 import type { Open } from './parts.js';
 import { composable } from './parts.js';
 

@@ -5,9 +5,9 @@
 import { firstValueFrom, ReplaySubject, share } from 'rxjs';
 import type { TestContext } from 'vitest';
 import { describe, it } from 'vitest';
-import { room } from '../../adapters/room/room.js';
-import { worst } from '../codec/awkward.js';
-import { inCampaign } from '../search.js';
+import { room } from '../../../adapters/node/room/room.js';
+import { worst } from '../../codec/awkward.js';
+import { inCampaign } from '../../search.js';
 import type { Connect, Open } from './parts.js';
 import { composable } from './parts.js';
 import { range, Trio } from './trio.js';

@@ -11,29 +11,29 @@ import { firstValueFrom, share, Subject } from 'rxjs';
 import { webSocket } from 'rxjs/webSocket';
 import { afterAll, vi } from 'vitest';
 import { WebSocket } from 'ws';
-import type { Codec } from '../../adapters/codec/values.js';
-import { valueCodec } from '../../adapters/codec/values.js';
-import type { PeerChannel } from '../../adapters/network/channel/channel-network.js';
+import type { Codec } from '../../../adapters/codec/values.js';
+import { valueCodec } from '../../../adapters/codec/values.js';
+import type { PeerChannel } from '../../../adapters/network/channel/channel-network.js';
 import {
   broadcastChannel,
   channelNetwork,
   subjectChannel,
-} from '../../adapters/network/channel/channel-network.js';
-import { memoryNetwork } from '../../adapters/network/memory-network.js';
+} from '../../../adapters/network/channel/channel-network.js';
+import { memoryNetwork } from '../../../adapters/network/memory-network.js';
 import {
   acceptPeers,
   websocketNetwork,
-} from '../../adapters/network/websocket/websocket-network.js';
-import { relay } from '../../adapters/relay/relay.js';
-import { diskStore } from '../../adapters/storage/disk/disk-store.js';
-import type { SnapshotStore, Store } from '../../adapters/storage/index.js';
-import { indexedDbStore } from '../../adapters/storage/indexed-db-store.js';
-import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import { busNetwork } from '../../examples/bus-network.js';
-import { fileStore } from '../../examples/file-store.js';
-import type { Adapters } from '../../lib/index.js';
-import { ofType } from '../../lib/index.js';
-import { fakeLocks } from '../storage/fake-locks.js';
+} from '../../../adapters/network/websocket/websocket-network.js';
+import { relay } from '../../../adapters/node/relay/relay.js';
+import { diskStore } from '../../../adapters/storage/disk/disk-store.js';
+import type { SnapshotStore, Store } from '../../../adapters/storage/index.js';
+import { indexedDbStore } from '../../../adapters/storage/indexed-db-store.js';
+import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
+import { busNetwork } from '../../../examples/bus-network.js';
+import { fileStore } from '../../../examples/file-store.js';
+import type { Adapters } from '../../../lib/index.js';
+import { ofType } from '../../../lib/index.js';
+import { fakeLocks } from '../../storage/fake-locks.js';
 
 export type AnyStore = Store<never, never> & { readonly snapshots?: SnapshotStore<never> };
 export type Open = () => Promise<AnyStore>;

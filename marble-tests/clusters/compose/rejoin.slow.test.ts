@@ -3,7 +3,7 @@ import { cpSync } from 'node:fs';
 import { filter, firstValueFrom } from 'rxjs';
 import type { TestContext } from 'vitest';
 import { describe, it, vi } from 'vitest';
-import { customReplica } from '../../adapters/reducer/custom-replica.js';
+import { customReplica } from '../../../adapters/node/reducer/custom-replica.js';
 import type { Connect, Open } from './parts.js';
 import { composable } from './parts.js';
 import { range } from './trio.js';

@@ -1,9 +1,9 @@
 /** Clusters that start on what `seedStore` has written. */
 import { List, OrderedMap } from 'immutable';
 import { describe, expect, it } from 'vitest';
-import { stateCodec, valueCodec } from '../../adapters/codec/index.js';
-import { saveAndLoad, seedStore } from '../../adapters/storage/index.js';
-import { origin } from '../../lib/index.js';
+import { stateCodec, valueCodec } from '../../../adapters/codec/index.js';
+import { saveAndLoad, seedStore } from '../../../adapters/storage/index.js';
+import { origin } from '../../../lib/index.js';
 import type { Open } from './parts.js';
 import { composable } from './parts.js';
 import type { Program } from './trio.js';

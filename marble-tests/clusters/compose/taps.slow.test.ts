@@ -2,14 +2,14 @@
 import type { OperatorFunction } from 'rxjs';
 import { NEVER, noop, pipe, tap } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { clock, withoutCandidacy } from '../../adapters/clock/index.js';
-import { stateMachine } from '../../adapters/state-machine/state-machine.js';
+import { clock, withoutCandidacy } from '../../../adapters/clock/index.js';
+import { stateMachine } from '../../../adapters/state-machine/state-machine.js';
 import {
   clockAcceptance,
   networkAcceptance,
   stateMachineAcceptance,
   storageAcceptance,
-} from '../../adapters/testing/index.js';
+} from '../../../adapters/tools/testing/index.js';
 import { composable } from './parts.js';
 
 const { stores, networks } = await composable();

@@ -1,13 +1,13 @@
 /** Three nodes on a store and a network of `parts.ts`, each in a `loop` or a `customReplica`. */
 import { pipe, tap } from 'rxjs';
 import { onTestFinished, vi } from 'vitest';
-import { clock } from '../../adapters/clock/clock.js';
-import { customReplica } from '../../adapters/reducer/custom-replica.js';
-import type { StateMachineOptions } from '../../adapters/state-machine/state-machine.js';
-import { stateMachine } from '../../adapters/state-machine/state-machine.js';
-import { RequestError } from '../../adapters/errors.js';
-import type { ClusterConfig } from '../../lib/index.js';
-import { clusterOf, loop, raft } from '../../lib/index.js';
+import { clock } from '../../../adapters/clock/clock.js';
+import { customReplica } from '../../../adapters/node/reducer/custom-replica.js';
+import type { StateMachineOptions } from '../../../adapters/state-machine/state-machine.js';
+import { stateMachine } from '../../../adapters/state-machine/state-machine.js';
+import { RequestError } from '../../../adapters/errors.js';
+import type { ClusterConfig } from '../../../lib/index.js';
+import { clusterOf, loop, raft } from '../../../lib/index.js';
 import type { AnyStore, Connect, Open } from './parts.js';
 
 export type Id = 'a' | 'b' | 'c';

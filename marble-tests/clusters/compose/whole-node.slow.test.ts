@@ -1,8 +1,8 @@
 /** A `customReplica` has all its features on each store with each network, without any codec. */
 import { filter, firstValueFrom } from 'rxjs';
 import { describe, it, vi } from 'vitest';
-import { customReplica } from '../../adapters/reducer/custom-replica.js';
-import { seedStore } from '../../adapters/storage/index.js';
+import { customReplica } from '../../../adapters/node/reducer/custom-replica.js';
+import { seedStore } from '../../../adapters/storage/index.js';
 import type { AnyStore, Open } from './parts.js';
 import { composable } from './parts.js';
 

@@ -1,8 +1,8 @@
 /** A second cluster, of the key-value server: only its nodes stop when they are removed. */
 import { NEVER } from 'rxjs';
-import { runNode } from '../../adapters/key-value/node.js';
-import type { NodeRequest } from '../../adapters/replica/protocol.js';
-import { askNode } from '../../adapters/server/ask-node.js';
+import { runNode } from '../../../adapters/data/key-value/node.js';
+import type { NodeRequest } from '../../../adapters/node/replica/protocol.js';
+import { askNode } from '../../../adapters/node/server/ask-node.js';
 import type { Cluster } from './cluster.js';
 import { Member } from './cluster.js';
 import { folderPath } from './files.js';

@@ -1,6 +1,6 @@
 /** Slow, looping and crashing code in commands, timers and migrations. All else must go on. */
 import { firstValueFrom } from 'rxjs';
-import { AppError, codes } from '../../adapters/app/wire/errors.js';
+import { AppError, codes } from '../../../adapters/data/app/wire/errors.js';
 import type { AppCluster } from './app-faults.js';
 import { anyPage, succeeds } from './app-faults.js';
 import type { Behavior } from './app-program.js';

@@ -1,5 +1,5 @@
 /** Faults of the clocks, networks and deploys of an app. Each checks that it has occurred. */
-import { AppError } from '../../adapters/app/wire/errors.js';
+import { AppError } from '../../../adapters/data/app/wire/errors.js';
 import type { Receipt } from './app-program.js';
 import type { AppWorkload, Caller } from './app-workload.js';
 import { changes } from './changes.js';

@@ -1,7 +1,7 @@
 /** An app whose commands keep a journal, in an old and a new version. */
 import { z } from 'zod';
-import type { Database, ReadOnlyDatabase } from '../../adapters/app/index.js';
-import { defineApp, Refused, table } from '../../adapters/app/index.js';
+import type { Database, ReadOnlyDatabase } from '../../../adapters/data/app/index.js';
+import { defineApp, Refused, table } from '../../../adapters/data/app/index.js';
 import { Account, boardGroup, boardTables } from './board-program.js';
 
 /** `id` names a call, and `ticket` one run of its command. */

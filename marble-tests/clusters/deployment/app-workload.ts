@@ -15,14 +15,14 @@ import {
   timer,
 } from 'rxjs';
 import type { WebSocket } from 'ws';
-import type { Api } from '../../adapters/app/client/connect.js';
-import { connect } from '../../adapters/app/client/connect.js';
-import { Store } from '../../adapters/store/store.js';
-import { AppState } from '../../adapters/app/data/app-state.js';
-import { AppError, codes, isUnavailable, Refused } from '../../adapters/app/wire/errors.js';
-import { readOnce } from '../../adapters/app/data/read.js';
-import type { AppNode } from '../../adapters/app/node.js';
-import { startApp } from '../../adapters/app/node.js';
+import type { Api } from '../../../adapters/data/app/client/connect.js';
+import { connect } from '../../../adapters/data/app/client/connect.js';
+import { Store } from '../../../adapters/data/store/store.js';
+import { AppState } from '../../../adapters/data/app/data/app-state.js';
+import { AppError, codes, isUnavailable, Refused } from '../../../adapters/data/app/wire/errors.js';
+import { readOnce } from '../../../adapters/data/app/data/read.js';
+import type { AppNode } from '../../../adapters/data/app/node.js';
+import { startApp } from '../../../adapters/data/app/node.js';
 import { callIds } from './app-ledger.js';
 import { Model, viewOf } from './app-model.js';
 import type { Behavior, Receipt, Seats, Tables } from './app-program.js';

@@ -1,14 +1,14 @@
 /** An app and its pages in a simulated deployment. */
 import { describe, expect, it, vi } from 'vitest';
-import { shuffleDuties } from '../replica/shuffled-duties.js';
+import { shuffleDuties } from '../../node/replica/shuffled-duties.js';
 import { inMigration } from './app-code-faults.js';
 import { appScenarios, simulateSeats } from './app-scenarios.js';
 import { AppWorkload } from './app-workload.js';
 import type { WorkloadCluster } from './workload.js';
 import { simulateWorkload } from './workload.js';
-import { inCampaign, isCampaign, seeds } from '../search.js';
+import { inCampaign, isCampaign, seeds } from '../../search.js';
 
-vi.mock('../../adapters/storage/disk/sqlite-file.js', () => import('./page-file.js'));
+vi.mock('../../../adapters/storage/disk/sqlite-file.js', () => import('./page-file.js'));
 
 /** The gate runs bad code only on three nodes. */
 const scenarios = appScenarios.filter((name) => isCampaign || !/on (one|five) node/.test(name));

@@ -3,19 +3,19 @@
  * compare the same states with their own models.
  */
 import { createHash } from 'node:crypto';
-import { ownKeys } from '../../adapters/app/data/layout.js';
-import { historyNote } from '../../adapters/replica/state/notes.js';
-import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
-import { firstRevision } from '../../adapters/store/engine/keyspace.js';
+import { ownKeys } from '../../../adapters/data/app/data/layout.js';
+import { historyNote } from '../../../adapters/node/replica/state/notes.js';
+import { ReplicatedState } from '../../../adapters/node/replica/state/replicated-state.js';
+import { firstRevision } from '../../../adapters/data/store/engine/keyspace.js';
 import {
   decodeTransaction,
   isTransaction,
   revisionAt,
   timeOf,
-} from '../../adapters/store/index.js';
-import { allKeys } from '../../adapters/store/keys.js';
-import { keyOf, revisionOf, valueOf } from '../../adapters/store/record.js';
-import { Store } from '../../adapters/store/store.js';
+} from '../../../adapters/data/store/index.js';
+import { allKeys } from '../../../adapters/data/store/keys.js';
+import { keyOf, revisionOf, valueOf } from '../../../adapters/data/store/record.js';
+import { Store } from '../../../adapters/data/store/store.js';
 import type { Folder } from './disk.js';
 import { inspect } from './page-file.js';
 import type { Process, System } from './system.js';

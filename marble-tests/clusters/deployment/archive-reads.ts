@@ -1,12 +1,12 @@
 /** Reads an archive in each way, and compares the results with the model. */
 import assert from 'node:assert/strict';
-import type { Moment, Version } from '../../adapters/archive/index.js';
-import { readVersions, withPast } from '../../adapters/archive/index.js';
-import { isDamage, Replay } from '../../adapters/archive/replay.js';
-import type * as lazy from '../../adapters/archive/source.js';
-import { firstRevision } from '../../adapters/store/engine/keyspace.js';
-import { revisionAt } from '../../adapters/store/index.js';
-import { Store } from '../../adapters/store/store.js';
+import type { Moment, Version } from '../../../adapters/data/archive/index.js';
+import { readVersions, withPast } from '../../../adapters/data/archive/index.js';
+import { isDamage, Replay } from '../../../adapters/data/archive/replay.js';
+import type * as lazy from '../../../adapters/data/archive/source.js';
+import { firstRevision } from '../../../adapters/data/store/engine/keyspace.js';
+import { revisionAt } from '../../../adapters/data/store/index.js';
+import { Store } from '../../../adapters/data/store/store.js';
 import type { PastModel } from './archive-model.js';
 import { contentOf, digestOf } from './archive-model.js';
 

@@ -1,15 +1,15 @@
 /** The archive of a whole node, in virtual time and with scripted faults. */
 import { noop } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import type { Moment } from '../../adapters/archive/index.js';
-import { verifySource, withPast } from '../../adapters/archive/index.js';
-import { openSource } from '../../adapters/archive/open-source.js';
-import { dayMs } from '../../adapters/archive/options.js';
-import type { KeyValueNode } from '../../adapters/key-value/embedded.js';
-import { keyValueNode } from '../../adapters/key-value/embedded.js';
-import { askNode } from '../../adapters/server/ask-node.js';
-import { allKeys } from '../../adapters/store/keys.js';
-import { keyOf } from '../../adapters/store/record.js';
+import type { Moment } from '../../../adapters/data/archive/index.js';
+import { verifySource, withPast } from '../../../adapters/data/archive/index.js';
+import { openSource } from '../../../adapters/data/archive/open-source.js';
+import { dayMs } from '../../../adapters/data/archive/options.js';
+import type { KeyValueNode } from '../../../adapters/data/key-value/embedded.js';
+import { keyValueNode } from '../../../adapters/data/key-value/embedded.js';
+import { askNode } from '../../../adapters/node/server/ask-node.js';
+import { allKeys } from '../../../adapters/data/store/keys.js';
+import { keyOf } from '../../../adapters/data/store/record.js';
 import { archivePath } from './archive-volume.js';
 import type { Member, StartOptions } from './cluster.js';
 import { Cluster } from './cluster.js';
@@ -17,7 +17,7 @@ import { flipBit, Folder, systemError } from './disk.js';
 import { simulate } from './scenarios.js';
 import { System } from './system.js';
 
-vi.mock('../../adapters/storage/disk/sqlite-file.js', () => import('./page-file.js'));
+vi.mock('../../../adapters/storage/disk/sqlite-file.js', () => import('./page-file.js'));
 
 const yearMs = 365 * dayMs;
 

@@ -5,12 +5,12 @@
 import assert from 'node:assert/strict';
 import { basename } from 'node:path';
 import { noop } from 'rxjs';
-import { folderName } from '../../adapters/archive/files.js';
-import { verifySource } from '../../adapters/archive/index.js';
-import { openSource, openSources } from '../../adapters/archive/open-source.js';
-import type { ArchiveOptions } from '../../adapters/archive/options.js';
-import { dayMs } from '../../adapters/archive/options.js';
-import { revisionAt } from '../../adapters/store/index.js';
+import { folderName } from '../../../adapters/data/archive/files.js';
+import { verifySource } from '../../../adapters/data/archive/index.js';
+import { openSource, openSources } from '../../../adapters/data/archive/open-source.js';
+import type { ArchiveOptions } from '../../../adapters/data/archive/options.js';
+import { dayMs } from '../../../adapters/data/archive/options.js';
+import { revisionAt } from '../../../adapters/data/store/index.js';
 import type { PastModel } from './archive-model.js';
 import { recordPast } from './archive-model.js';
 import type { KeptLog, Source } from './archive-reads.js';

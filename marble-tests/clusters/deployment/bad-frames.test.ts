@@ -2,9 +2,9 @@
 import net from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { encodeHello } from '../../adapters/network/websocket/handshake.js';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import { seeds } from '../search.js';
+import { encodeHello } from '../../../adapters/network/websocket/handshake.js';
+import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
+import { seeds } from '../../search.js';
 import type { Member } from './cluster.js';
 import { Cluster } from './cluster.js';
 import { simulate } from './scenarios.js';

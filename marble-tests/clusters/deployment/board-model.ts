@@ -1,5 +1,5 @@
 /** The tables of the board at each revision, and its queries as functions of plain lists. */
-import type { ReadOnlyDatabase } from '../../adapters/app/index.js';
+import type { ReadOnlyDatabase } from '../../../adapters/data/app/index.js';
 import type { Account, boardTables, Item } from './board-program.js';
 
 export interface BoardState {

@@ -1,9 +1,9 @@
 /** A page of the board. It checks each value that it emits, and all values after each step. */
 import type { Observable } from 'rxjs';
 import { defer, finalize, map, retry, Subscription, tap, timer } from 'rxjs';
-import type { AppClient } from '../../adapters/app/client/connect.js';
-import { connect, optimistic, paged, Refused } from '../../adapters/app/client/connect.js';
-import type { SubscribeFrame } from '../../adapters/app/wire/frames.js';
+import type { AppClient } from '../../../adapters/data/app/client/connect.js';
+import { connect, optimistic, paged, Refused } from '../../../adapters/data/app/client/connect.js';
+import type { SubscribeFrame } from '../../../adapters/data/app/wire/frames.js';
 import type { Seats } from './app-program.js';
 import type { BoardState } from './board-model.js';
 import { answers } from './board-model.js';

@@ -1,7 +1,7 @@
 /** The part of the simulated app that has guards, shared bodies, paged lists and presence. */
 import { z } from 'zod';
-import type { ContextOf } from '../../adapters/app/index.js';
-import { defineApp, Refused, table } from '../../adapters/app/index.js';
+import type { ContextOf } from '../../../adapters/data/app/index.js';
+import { defineApp, Refused, table } from '../../../adapters/data/app/index.js';
 
 export const Account = z.object({ id: z.string(), team: z.string().optional() });
 export type Account = z.infer<typeof Account>;

@@ -1,6 +1,6 @@
 /** Users who edit a board, change each other's roles, and open and close their pages. */
 import { defer, EMPTY, repeat, timer } from 'rxjs';
-import { Refused } from '../../adapters/app/wire/errors.js';
+import { Refused } from '../../../adapters/data/app/wire/errors.js';
 import { BoardModel } from './board-model.js';
 import { BoardPage, queryNames } from './board-page.js';
 import type { Account, Item } from './board-program.js';

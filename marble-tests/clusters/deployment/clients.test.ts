@@ -1,7 +1,7 @@
 /** Clients leave a node that can't serve them. The limits are in virtual time. */
 import { describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { client, observe } from '../../adapters/reducer/client.js';
+import { client, observe } from '../../../adapters/node/reducer/client.js';
 import type { Member } from './cluster.js';
 import { Cluster } from './cluster.js';
 import { codeOf } from './program.js';

@@ -1,10 +1,10 @@
 /** Plain writes, transactions and expiring keys, while the clock of each machine jumps. */
 import { defer, EMPTY, merge } from 'rxjs';
 import { WebSocket } from 'ws';
-import { keyValueClient } from '../../adapters/key-value/client.js';
-import { keyValueNode } from '../../adapters/key-value/embedded.js';
-import type { Store } from '../key-value/bank.js';
-import { repeated } from '../key-value/bank.js';
+import { keyValueClient } from '../../../adapters/data/key-value/client.js';
+import { keyValueNode } from '../../../adapters/data/key-value/embedded.js';
+import type { Store } from '../../data/key-value/bank.js';
+import { repeated } from '../../data/key-value/bank.js';
 import type { Cluster } from './cluster.js';
 import type { User, Workload } from './workload.js';
 

@@ -1,15 +1,15 @@
 /** Nodes, each a `replica()` in a simulated process, and their clients. */
 import { distinctUntilChanged, EMPTY, interval, map, Subject, switchMap } from 'rxjs';
-import type { StoreNodeOptions } from '../../adapters/key-value/embedded.js';
-import type { NodeHandle } from '../../adapters/replica/handle.js';
-import type { NodeRequest } from '../../adapters/replica/protocol.js';
-import { askNode } from '../../adapters/server/ask-node.js';
-import type { HostEvent, ReplicaStatus } from '../../adapters/reducer/replica.js';
-import { replica } from '../../adapters/reducer/replica.js';
-import { shared } from '../../adapters/shared.js';
-import type { Priority } from '../../lib/config.js';
-import { maxReplay } from '../../adapters/replica/file/fresh-snapshot.js';
-import { Log } from '../../lib/log.js';
+import type { StoreNodeOptions } from '../../../adapters/data/key-value/embedded.js';
+import type { NodeHandle } from '../../../adapters/node/replica/handle.js';
+import type { NodeRequest } from '../../../adapters/node/replica/protocol.js';
+import { askNode } from '../../../adapters/node/server/ask-node.js';
+import type { HostEvent, ReplicaStatus } from '../../../adapters/node/reducer/replica.js';
+import { replica } from '../../../adapters/node/reducer/replica.js';
+import { shared } from '../../../adapters/shared.js';
+import type { Priority } from '../../../lib/config.js';
+import { maxReplay } from '../../../adapters/node/replica/file/fresh-snapshot.js';
+import { Log } from '../../../lib/log.js';
 import { Folder } from './disk.js';
 import { Files, folderPath } from './files.js';
 import type { Code, Running } from './program.js';

@@ -1,9 +1,9 @@
 /** The file of records on a simulated disk, and what damage and a power loss leave of it. */
-import { recordsFileName } from '../../adapters/storage/disk/records-file.js';
-import type { PageBatch } from '../../adapters/storage/page-file.js';
-import { StoreError } from '../../adapters/storage/store.js';
-import { headId } from '../../adapters/store/disk/pages.js';
-import type { Random } from '../../adapters/testing/simulation/faults.js';
+import { recordsFileName } from '../../../adapters/storage/disk/records-file.js';
+import type { PageBatch } from '../../../adapters/storage/page-file.js';
+import { StoreError } from '../../../adapters/storage/store.js';
+import { headId } from '../../../adapters/data/store/disk/pages.js';
+import type { Random } from '../../../adapters/tools/testing/simulation/faults.js';
 import type { Folder } from './disk.js';
 import { File, flipBit } from './disk.js';
 

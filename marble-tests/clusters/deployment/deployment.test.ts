@@ -14,9 +14,9 @@
  * must equal the data at some revision.
  */
 import { describe, expect, it } from 'vitest';
-import { shuffleDuties } from '../replica/shuffled-duties.js';
+import { shuffleDuties } from '../../node/replica/shuffled-duties.js';
 import { faults, simulateDeployment } from './scenarios.js';
-import { inCampaign, seeds } from '../search.js';
+import { inCampaign, seeds } from '../../search.js';
 
 describe.each(seeds)('a deployment with seed %i', (seed) => {
   it.each([...faults, ...inCampaign('mixed' as const)])('survives %s', async (fault) => {

@@ -1,17 +1,17 @@
 /** When a node takes part: a new cluster, a lost disk, an older copy, two nodes with one id. */
 import { describe, expect, it, vi } from 'vitest';
-import { DiskCheck } from '../../adapters/replica/start/disk-check.js';
-import type { HostEvent } from '../../adapters/reducer/replica.js';
-import { isCopy } from '../../adapters/storage/disk/copy-detection.js';
-import { readLostPosition, writeLostPosition } from '../../adapters/storage/disk/folder.js';
-import type { Recovered } from '../../lib/config.js';
-import { origin } from '../../lib/position.js';
+import { DiskCheck } from '../../../adapters/node/replica/start/disk-check.js';
+import type { HostEvent } from '../../../adapters/node/reducer/replica.js';
+import { isCopy } from '../../../adapters/storage/disk/copy-detection.js';
+import { readLostPosition, writeLostPosition } from '../../../adapters/storage/disk/folder.js';
+import type { Recovered } from '../../../lib/config.js';
+import { origin } from '../../../lib/position.js';
 import type { Member } from './cluster.js';
 import { Cluster } from './cluster.js';
 import { Folder } from './disk.js';
 import { folderPath } from './files.js';
 import { simulate } from './scenarios.js';
-import { seeds } from '../search.js';
+import { seeds } from '../../search.js';
 import { Process, System } from './system.js';
 import { giveNewAddress } from './changes.js';
 

@@ -1,5 +1,5 @@
 /** Files and folders in memory, and what a power loss leaves of them. */
-import type { Random } from '../../adapters/testing/simulation/faults.js';
+import type { Random } from '../../../adapters/tools/testing/simulation/faults.js';
 
 export const systemError = (code: string): Error => Object.assign(new Error(code), { code });
 

@@ -1,9 +1,9 @@
 /** Values of many sizes, so that a store has many pages, which split and merge. */
 import type { Observable } from 'rxjs';
 import { defer, EMPTY, merge } from 'rxjs';
-import type { Random } from '../../adapters/testing/simulation/faults.js';
-import type { Hold, Store } from '../key-value/bank.js';
-import { repeated } from '../key-value/bank.js';
+import type { Random } from '../../../adapters/tools/testing/simulation/faults.js';
+import type { Hold, Store } from '../../data/key-value/bank.js';
+import { repeated } from '../../data/key-value/bank.js';
 
 const prefix = 'documents/';
 const count = 40;

@@ -1,9 +1,9 @@
 /** Keys with a time to live or a lease. All simulated processes have the same clock. */
 import type { Observable } from 'rxjs';
 import { defer, EMPTY, endWith, finalize, merge, switchMap, takeUntil, tap, timer } from 'rxjs';
-import type { Random } from '../../adapters/testing/simulation/faults.js';
-import type { Hold, Store } from '../key-value/bank.js';
-import { repeated } from '../key-value/bank.js';
+import type { Random } from '../../../adapters/tools/testing/simulation/faults.js';
+import type { Hold, Store } from '../../data/key-value/bank.js';
+import { repeated } from '../../data/key-value/bank.js';
 
 const prefix = 'expiring/';
 

@@ -1,6 +1,6 @@
 /** Faults of the file of records. Each checks whether the node resumes from it, or rebuilds it. */
-import { recordsFileName } from '../../adapters/storage/disk/records-file.js';
-import { headId } from '../../adapters/store/disk/pages.js';
+import { recordsFileName } from '../../../adapters/storage/disk/records-file.js';
+import { headId } from '../../../adapters/data/store/disk/pages.js';
 import type { Member } from './cluster.js';
 import type { Database } from './database.js';
 import { damages, databaseIn } from './database.js';

@@ -1,9 +1,9 @@
 /** Checks that no transaction between a hold and its end runs a timer, claims a task, or fires. */
-import { decodeRecord } from '../../adapters/app/data/app-state.js';
-import { ownKeys, timersTable } from '../../adapters/app/data/layout.js';
-import type { Timer } from '../../adapters/app/leader/context.js';
-import { keyOf, revisionOf, withPrefix } from '../../adapters/store/index.js';
-import type { Store } from '../../adapters/store/store.js';
+import { decodeRecord } from '../../../adapters/data/app/data/app-state.js';
+import { ownKeys, timersTable } from '../../../adapters/data/app/data/layout.js';
+import type { Timer } from '../../../adapters/data/app/leader/commands/context.js';
+import { keyOf, revisionOf, withPrefix } from '../../../adapters/data/store/index.js';
+import type { Store } from '../../../adapters/data/store/store.js';
 import type { Cluster } from './cluster.js';
 import type { Process } from './system.js';
 

@@ -1,6 +1,6 @@
 /** An app whose orders each schedule timers and tasks, for an operator to hold and cancel. */
 import { z } from 'zod';
-import { cron, defineApp, table } from '../../adapters/app/index.js';
+import { cron, defineApp, table } from '../../../adapters/data/app/index.js';
 
 export const taskTimeoutMs = 1500;
 

@@ -1,9 +1,9 @@
 /** `rxraft hold`, `cancel --all` and `resume` in a deployment. */
 import { describe, expect, it, vi } from 'vitest';
-import { inCampaign, seeds } from '../search.js';
+import { inCampaign, seeds } from '../../search.js';
 import { simulateHolds } from './hold-scenarios.js';
 
-vi.mock('../../adapters/storage/disk/sqlite-file.js', () => import('./page-file.js'));
+vi.mock('../../../adapters/storage/disk/sqlite-file.js', () => import('./page-file.js'));
 
 const groups = [
   'leaders',

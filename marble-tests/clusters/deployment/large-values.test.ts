@@ -1,8 +1,8 @@
 /** Whole nodes on links of 10 Mbit/s. A value of 1 MB takes two election timeouts to cross one. */
 import { expect, it, onTestFinished } from 'vitest';
-import { replica } from '../../adapters/reducer/replica.js';
-import type { NodeHandle } from '../../adapters/replica/handle.js';
-import { replayNodes } from '../trace/replay.js';
+import { replica } from '../../../adapters/node/reducer/replica.js';
+import type { NodeHandle } from '../../../adapters/node/replica/handle.js';
+import { replayNodes } from '../../trace/replay.js';
 import type { Member, StartOptions } from './cluster.js';
 import { Cluster } from './cluster.js';
 import { System } from './system.js';

@@ -1,17 +1,17 @@
 /** Nodes of different sizes, and nodes that have stored more than they have applied. */
 import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { defineApp, table } from '../../adapters/app/index.js';
-import { startApp } from '../../adapters/app/node.js';
-import { clusterReport, formatReport } from '../../adapters/cli/status.js';
-import { keyValueNode } from '../../adapters/key-value/embedded.js';
-import { replica } from '../../adapters/reducer/replica.js';
-import type { NodeHandle } from '../../adapters/replica/handle.js';
-import type { MembershipChange, NodeStatus } from '../../adapters/replica/protocol.js';
-import { askNode, askStatus } from '../../adapters/server/ask-node.js';
-import { FileStore } from '../../adapters/store/disk/file-store.js';
-import { Store } from '../../adapters/store/store.js';
-import { inCampaign, seeds } from '../search.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import { startApp } from '../../../adapters/data/app/node.js';
+import { clusterReport, formatReport } from '../../../adapters/tools/cli/cluster/status.js';
+import { keyValueNode } from '../../../adapters/data/key-value/embedded.js';
+import { replica } from '../../../adapters/node/reducer/replica.js';
+import type { NodeHandle } from '../../../adapters/node/replica/handle.js';
+import type { MembershipChange, NodeStatus } from '../../../adapters/node/replica/protocol.js';
+import { askNode, askStatus } from '../../../adapters/node/server/ask-node.js';
+import { FileStore } from '../../../adapters/data/store/disk/file-store.js';
+import { Store } from '../../../adapters/data/store/store.js';
+import { inCampaign, seeds } from '../../search.js';
 import type { Member, StartOptions } from './cluster.js';
 import { Cluster } from './cluster.js';
 import { Folder, systemError } from './disk.js';
@@ -20,7 +20,7 @@ import { mountPageFiles } from './page-file.js';
 import { simulate } from './scenarios.js';
 import { System } from './system.js';
 
-vi.mock('../../adapters/storage/disk/sqlite-file.js', () => import('./page-file.js'));
+vi.mock('../../../adapters/storage/disk/sqlite-file.js', () => import('./page-file.js'));
 
 const value = 'x'.repeat(10_000);
 const [small, large] = [100_000, 1_000_000];

@@ -2,13 +2,13 @@
 import http from 'node:http';
 import net from 'node:net';
 import { Command } from 'commander';
-import { addBackupCommands } from '../../adapters/cli/backup-commands.js';
-import { clusterReport } from '../../adapters/cli/status.js';
-import type { MembershipChange } from '../../adapters/replica/protocol.js';
+import { addBackupCommands } from '../../../adapters/tools/cli/restore/backup-commands.js';
+import { clusterReport } from '../../../adapters/tools/cli/cluster/status.js';
+import type { MembershipChange } from '../../../adapters/node/replica/protocol.js';
 // The commands load these on demand, which must not draw random numbers of a run.
-import '../../adapters/cli/restore/restore.js';
-import '../../adapters/server/recovery.js';
-import '../../adapters/server/resync.js';
+import '../../../adapters/tools/cli/restore/restore.js';
+import '../../../adapters/node/server/recovery.js';
+import '../../../adapters/node/server/resync.js';
 import type { Cluster, Member } from './cluster.js';
 import { folderPath } from './files.js';
 import { Process } from './system.js';

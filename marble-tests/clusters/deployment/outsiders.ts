@@ -1,7 +1,7 @@
 /** A `client` and an observer, outside of the cluster. */
 import { interval, Subscription } from 'rxjs';
 import { WebSocket } from 'ws';
-import { client, observe } from '../../adapters/reducer/client.js';
+import { client, observe } from '../../../adapters/node/reducer/client.js';
 import type { Cluster } from './cluster.js';
 import type { State } from './program.js';
 import { codeOf } from './program.js';

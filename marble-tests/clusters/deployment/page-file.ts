@@ -2,11 +2,11 @@
 import type { FileHandle } from 'node:fs/promises';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
-import { storeErrorOf } from '../../adapters/storage/disk/folder.js';
-import { recordsFileName, removeRecordsFile } from '../../adapters/storage/disk/records-file.js';
-import type { OpenPageFile, PageFile } from '../../adapters/storage/page-file.js';
-import { longRead, pageLimits, Pages } from '../../adapters/store/disk/pages.js';
-import { sortLimits } from '../../adapters/store/sorter.js';
+import { storeErrorOf } from '../../../adapters/storage/disk/folder.js';
+import { recordsFileName, removeRecordsFile } from '../../../adapters/storage/disk/records-file.js';
+import type { OpenPageFile, PageFile } from '../../../adapters/storage/page-file.js';
+import { longRead, pageLimits, Pages } from '../../../adapters/data/store/disk/pages.js';
+import { sortLimits } from '../../../adapters/data/store/sorter.js';
 import type { Cluster } from './cluster.js';
 import { Database, databaseIn } from './database.js';
 

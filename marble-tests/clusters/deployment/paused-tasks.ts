@@ -1,4 +1,4 @@
-import { leaderWasLost } from '../../adapters/app/leader/timer-queue.js';
+import { leaderWasLost } from '../../../adapters/data/app/leader/background/timer-queue.js';
 import type { Cluster } from './cluster.js';
 
 /** Whether `onError` may get this text for a sound task: it pauses after five lost attempts. */

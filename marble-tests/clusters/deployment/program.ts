@@ -1,10 +1,10 @@
 /** The program of the simulated nodes, in any version, and its requests. */
-import { crc32 } from '../../adapters/codec/checksum.js';
-import { ReducerMachine } from '../../adapters/reducer/machine.js';
-import type { Replica, VersionedReducer } from '../../adapters/reducer/replica.js';
-import { RequestError } from '../../adapters/reducer/replica.js';
-import type { Random } from '../../adapters/testing/simulation/faults.js';
-import type { TrackedState } from '../../adapters/testing/simulation/invariants/operations.js';
+import { crc32 } from '../../../adapters/codec/checksum.js';
+import { ReducerMachine } from '../../../adapters/node/reducer/machine.js';
+import type { Replica, VersionedReducer } from '../../../adapters/node/reducer/replica.js';
+import { RequestError } from '../../../adapters/node/reducer/replica.js';
+import type { Random } from '../../../adapters/tools/testing/simulation/faults.js';
+import type { TrackedState } from '../../../adapters/tools/testing/simulation/invariants/operations.js';
 import { History } from './history.js';
 import type { RecipesCommand, RecipesState } from './recipes.js';
 import { recipes } from './recipes.js';

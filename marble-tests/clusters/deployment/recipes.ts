@@ -1,7 +1,11 @@
 /** Uses each recipe on each node, and checks what the outside world sees of them. */
 import type { Observable } from 'rxjs';
 import { defer, EMPTY, exhaustMap, interval, map, merge, repeat, tap, timer } from 'rxjs';
-import type { ReplicaPart, SliceCommand, SlicesState } from '../../adapters/recipes/index.js';
+import type {
+  ReplicaPart,
+  SliceCommand,
+  SlicesState,
+} from '../../../adapters/node/recipes/index.js';
 import {
   effects,
   jobs,
@@ -16,7 +20,7 @@ import {
   whileLeader,
   whileLocked,
   withEffects,
-} from '../../adapters/recipes/index.js';
+} from '../../../adapters/node/recipes/index.js';
 
 const lastOrder = {
   initialState: 0,

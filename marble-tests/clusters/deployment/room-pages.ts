@@ -1,11 +1,14 @@
 /** Simulated pages of one room, and their relay. All their requests go into one history. */
 import { Observable, Subscription } from 'rxjs';
 import type { Subscriber } from 'rxjs';
-import { subjectChannel } from '../../adapters/network/channel/channel-network.js';
-import type { Member, Room, RoomOptions, RoomStatus } from '../../adapters/room/room.js';
-import { RequestError, room } from '../../adapters/room/room.js';
-import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import { CallHistory, NotDone } from '../../adapters/testing/linearizability/call-history.js';
+import { subjectChannel } from '../../../adapters/network/channel/channel-network.js';
+import type { Member, Room, RoomOptions, RoomStatus } from '../../../adapters/node/room/room.js';
+import { RequestError, room } from '../../../adapters/node/room/room.js';
+import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
+import {
+  CallHistory,
+  NotDone,
+} from '../../../adapters/tools/testing/linearizability/call-history.js';
 import { Folder } from './disk.js';
 import { Process, System } from './system.js';
 

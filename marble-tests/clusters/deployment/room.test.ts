@@ -1,6 +1,6 @@
 /** Rooms under joins, leaves, crashes and wiped stores. */
 import { describe, expect, it } from 'vitest';
-import { seeds, sized } from '../search.js';
+import { seeds, sized } from '../../search.js';
 import type { Page } from './room-pages.js';
 import { game, RoomPages } from './room-pages.js';
 

@@ -1,9 +1,9 @@
 /** At one index of one history, all runs of all nodes must have the same records and sessions. */
 import { createHash } from 'node:crypto';
-import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
-import { allKeys } from '../../adapters/store/keys.js';
-import type { Records } from '../../adapters/store/records.js';
-import { Store } from '../../adapters/store/store.js';
+import { ReplicatedState } from '../../../adapters/node/replica/state/replicated-state.js';
+import { allKeys } from '../../../adapters/data/store/keys.js';
+import type { Records } from '../../../adapters/data/store/records.js';
+import { Store } from '../../../adapters/data/store/store.js';
 import type { Cluster } from './cluster.js';
 import { inspect } from './page-file.js';
 import type { Process } from './system.js';

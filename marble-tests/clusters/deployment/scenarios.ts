@@ -2,7 +2,7 @@
  * Simulates a deployment: `replica()` with its disk store, its server and its WebSockets. Only the
  * operating system is replaced. A scenario and a seed determine the run.
  */
-import { errorMessage } from '../../adapters/errors.js';
+import { errorMessage } from '../../../adapters/errors.js';
 import { addAgain } from './added-again.js';
 import { changes } from './changes.js';
 import { Cluster } from './cluster.js';

@@ -1,10 +1,14 @@
 /** Compares the totals of the shop's triggers with a scan, after each transaction. */
-import { decodeRecord } from '../../adapters/app/data/app-state.js';
-import { ownKeys } from '../../adapters/app/data/layout.js';
-import type { StoredTrigger } from '../../adapters/app/data/triggers.js';
-import type { TriggerState } from '../../adapters/app/model/trigger-state.js';
-import { keyOf as keyOfRecord, revisionOf, withPrefix } from '../../adapters/store/index.js';
-import type { Store } from '../../adapters/store/store.js';
+import { decodeRecord } from '../../../adapters/data/app/data/app-state.js';
+import { ownKeys } from '../../../adapters/data/app/data/layout.js';
+import type { StoredTrigger } from '../../../adapters/data/app/data/triggers.js';
+import type { TriggerState } from '../../../adapters/data/app/model/trigger-state.js';
+import {
+  keyOf as keyOfRecord,
+  revisionOf,
+  withPrefix,
+} from '../../../adapters/data/store/index.js';
+import type { Store } from '../../../adapters/data/store/store.js';
 import { Ledger } from './app-ledger.js';
 import type { Order, Total } from './shop-program.js';
 import { keyOf, noTotal, summedTables, sumsOf } from './shop-program.js';

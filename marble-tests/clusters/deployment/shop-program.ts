@@ -1,6 +1,6 @@
 /** An app whose orders are written through each door. Each version adds triggers that sum them. */
 import { z } from 'zod';
-import { defineLogin } from '../../adapters/app/auth/index.js';
+import { defineLogin } from '../../../adapters/data/app/auth/index.js';
 import {
   cron,
   defineApp,
@@ -8,7 +8,7 @@ import {
   Refused,
   table,
   triggerState,
-} from '../../adapters/app/index.js';
+} from '../../../adapters/data/app/index.js';
 
 /** `door` names the last writer. The cents are random, so their sum is a checksum. */
 const Order = z.object({ cents: z.number(), door: z.string() });

@@ -1,5 +1,5 @@
 /** Before each fault, new triggers are deployed onto full tables. The fault meets their pass. */
-import type { AppNode } from '../../adapters/app/node.js';
+import type { AppNode } from '../../../adapters/data/app/node.js';
 import { deployFaults, networkFaults } from './app-faults.js';
 import type { Member } from './cluster.js';
 import { clusterFaults, fileFaults } from './file-faults.js';

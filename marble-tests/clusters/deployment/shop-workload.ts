@@ -16,11 +16,11 @@ import {
   tap,
   timer,
 } from 'rxjs';
-import type { AdminRequest } from '../../adapters/app/admin/route.js';
-import { AppError, isUnavailable, Refused } from '../../adapters/app/wire/errors.js';
-import type { AppNode } from '../../adapters/app/node.js';
-import { startApp } from '../../adapters/app/node.js';
-import { Store } from '../../adapters/store/store.js';
+import type { AdminRequest } from '../../../adapters/data/app/admin/route.js';
+import { AppError, isUnavailable, Refused } from '../../../adapters/data/app/wire/errors.js';
+import type { AppNode } from '../../../adapters/data/app/node.js';
+import { startApp } from '../../../adapters/data/app/node.js';
+import { Store } from '../../../adapters/data/store/store.js';
 import type { Cluster, Member, StartOptions } from './cluster.js';
 import { inspect } from './page-file.js';
 import { isPauseOfTask } from './paused-tasks.js';

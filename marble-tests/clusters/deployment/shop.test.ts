@@ -1,9 +1,9 @@
 /** Triggers, the turns of tasks, and the outcomes of a server's commands in a deployment. */
 import { describe, expect, it, vi } from 'vitest';
-import { inCampaign, seeds } from '../search.js';
+import { inCampaign, seeds } from '../../search.js';
 import { shopScenarios, simulateShop } from './shop-scenarios.js';
 
-vi.mock('../../adapters/storage/disk/sqlite-file.js', () => import('./page-file.js'));
+vi.mock('../../../adapters/storage/disk/sqlite-file.js', () => import('./page-file.js'));
 
 const groups = [
   'leaders',

@@ -1,5 +1,5 @@
 /** Cuts a snapshot at one of its steps, while it is written, sent or loaded. */
-import { recordsFileName } from '../../adapters/storage/disk/records-file.js';
+import { recordsFileName } from '../../../adapters/storage/disk/records-file.js';
 import type { Cluster, Member } from './cluster.js';
 import { flipBit, systemError } from './disk.js';
 

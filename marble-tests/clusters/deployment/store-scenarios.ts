@@ -1,10 +1,10 @@
 /** The simulated deployments of a store. A scenario and a seed determine the run. */
 import { merge } from 'rxjs';
 import { WebSocket } from 'ws';
-import { keyValueClient } from '../../adapters/key-value/client.js';
-import { keyValueNode } from '../../adapters/key-value/embedded.js';
-import type { Store } from '../key-value/bank.js';
-import { Bank } from '../key-value/bank.js';
+import { keyValueClient } from '../../../adapters/data/key-value/client.js';
+import { keyValueNode } from '../../../adapters/data/key-value/embedded.js';
+import type { Store } from '../../data/key-value/bank.js';
+import { Bank } from '../../data/key-value/bank.js';
 import { clockWorkload } from './clock-workload.js';
 import type { Cluster } from './cluster.js';
 import { useDocuments } from './documents.js';

@@ -1,10 +1,10 @@
 /** `keyValueNode` and `keyValueClient` in a simulated deployment. */
 import { describe, expect, it, vi } from 'vitest';
-import { shuffleDuties } from '../replica/shuffled-duties.js';
-import { isCampaign, seeds } from '../search.js';
+import { shuffleDuties } from '../../node/replica/shuffled-duties.js';
+import { isCampaign, seeds } from '../../search.js';
 import { simulateStore, storeScenarios } from './store-scenarios.js';
 
-vi.mock('../../adapters/storage/disk/sqlite-file.js', () => import('./page-file.js'));
+vi.mock('../../../adapters/storage/disk/sqlite-file.js', () => import('./page-file.js'));
 
 describe.each(seeds)('a store with seed %i', (seed) => {
   // Some scenarios always have one.

@@ -6,9 +6,9 @@ import nodeCrypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers/promises';
 import { Script } from 'node:vm';
-import { Random } from '../../adapters/testing/simulation/faults.js';
-import { Digest } from '../../adapters/testing/simulation/history.js';
-import { VirtualTime } from '../../adapters/testing/simulation/node-time.js';
+import { Random } from '../../../adapters/tools/testing/simulation/faults.js';
+import { Digest } from '../../../adapters/tools/testing/simulation/history.js';
+import { VirtualTime } from '../../../adapters/tools/testing/simulation/node-time.js';
 import { Folder } from './disk.js';
 
 const epochMs = Date.UTC(2026);

@@ -1,6 +1,6 @@
 /** Shows the frames of a page to a check, before the page gets them. */
 import { WebSocket } from 'ws';
-import type { ClientFrame, ServerFrame } from '../../adapters/app/wire/frames.js';
+import type { ClientFrame, ServerFrame } from '../../../adapters/data/app/wire/frames.js';
 
 export interface Tap {
   onSent(frame: ClientFrame): void;

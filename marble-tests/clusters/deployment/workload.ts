@@ -1,6 +1,6 @@
 /** Runs any kind of node, with its own clients and checks, under the faults of a deployment. */
 import type { Observable } from 'rxjs';
-import type { NodeHandle } from '../../adapters/replica/handle.js';
+import type { NodeHandle } from '../../../adapters/node/replica/handle.js';
 import { Archives } from './archives.js';
 import type { Member, StartOptions } from './cluster.js';
 import { Cluster } from './cluster.js';

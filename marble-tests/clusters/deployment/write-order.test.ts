@@ -1,10 +1,10 @@
 /** The writes of one caller keep their order while the leader changes. */
 import { describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import type { KeyValueStore } from '../../adapters/key-value/client.js';
-import { keyValueClient } from '../../adapters/key-value/client.js';
-import { keyValueNode } from '../../adapters/key-value/embedded.js';
-import type { NodeHandle } from '../../adapters/replica/handle.js';
+import type { KeyValueStore } from '../../../adapters/data/key-value/client.js';
+import { keyValueClient } from '../../../adapters/data/key-value/client.js';
+import { keyValueNode } from '../../../adapters/data/key-value/embedded.js';
+import type { NodeHandle } from '../../../adapters/node/replica/handle.js';
 import type { Member, StartOptions } from './cluster.js';
 import { Cluster } from './cluster.js';
 import { System } from './system.js';

@@ -6,10 +6,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { readHistory } from '../../adapters/testing/linearizability/history.js';
+import { readHistory } from '../../../adapters/tools/testing/linearizability/history.js';
 import { checkLinearizability } from '../chaos/check-linearizability.js';
-import { replayNodes } from '../trace/replay.js';
-import { linesOfFile } from '../trace/trace-lines.js';
+import { replayNodes } from '../../trace/replay.js';
+import { linesOfFile } from '../../trace/trace-lines.js';
 
 const folder = process.env['RXRAFT_EVIDENCE'] ?? '';
 const names = folder === '' ? [] : readdirSync(folder).sort();

@@ -1,5 +1,5 @@
 /** How much may happen in a run. */
-import type { NodeId } from '../../lib/index.js';
+import type { NodeId } from '../../../lib/index.js';
 
 export interface Bounds {
   /** By node, a mark for each event that may happen there, and an `a` for each further round. */

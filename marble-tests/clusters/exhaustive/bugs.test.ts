@@ -53,7 +53,7 @@ it('prints the shortest run as the test that found.test.ts has', async () => {
   const [test] = /^it\([^]*?^\);$/m.exec(text) ?? ['no test'];
   const options = { bounds: { anywhere: 'r', rounds: 1 }, ignored: /^\(Q\)/, timeLimitMs };
   expect(() => faulty.verify('a transfer with a pending read', options)).toThrow(
-    `This is the shortest run. Paste it into marble-tests/exhaustive/found.test.ts:\n\n${test}`,
+    `This is the shortest run. Paste it into marble-tests/clusters/exhaustive/found.test.ts:\n\n${test}`,
   );
 });
 

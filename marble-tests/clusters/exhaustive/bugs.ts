@@ -1,6 +1,6 @@
 /** Planted bugs that the search must find within the bounds of the gate. */
-import type { Mutant } from '../mutants/mutant.js';
-import { existing } from '../mutants/mutants.js';
+import type { Mutant } from '../../mutants/mutant.js';
+import { existing } from '../../mutants/mutants.js';
 import type { lostData } from './lost-data.js';
 import type { ScenarioName } from './scenarios.js';
 
@@ -138,7 +138,7 @@ export const bugs: readonly Bug[] = [
   },
   {
     name: 'an empty disk joins a new cluster when one other voter reports the term 0',
-    file: 'adapters/replica/start/rules.ts',
+    file: 'adapters/node/replica/start/rules.ts',
     before: 'missing.length === 0 && peers.every(isUnused)',
     after: 'atTermZero.size > 0',
     scenario: 'a disk emptied in the first election',
@@ -146,7 +146,7 @@ export const bugs: readonly Bug[] = [
   },
   {
     name: 'an empty disk takes part without a barrier',
-    file: 'adapters/replica/start/rules.ts',
+    file: 'adapters/node/replica/start/rules.ts',
     before: "return askForBarrier('waitingForNodes', isNew ? missing : []);",
     after: "return { type: 'takePart' };",
     scenario: 'a disk emptied after a commit',

@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { compileFunction } from 'node:vm';
 import { build } from 'esbuild';
-import { planted, root } from '../mutants/workshop.js';
+import { planted, root } from '../../mutants/workshop.js';
 import type * as catalog from './catalog.js';
 import type * as diagram from './diagram.js';
 import type * as reach from './reach.js';
@@ -16,7 +16,7 @@ export function buildWith(bug?: Parameters<typeof planted>[0]): Promise<Build> {
   return loadCopy('exhaustive', ['catalog', 'diagram', 'reach', 'report', 'search'], bug);
 }
 
-/** Bundles these files of a folder of `marble-tests`, and returns their exports. */
+/** Bundles these files of a folder of `marble-tests/clusters`, and returns their exports. */
 export async function loadCopy<Exports>(
   folder: string,
   files: readonly string[],
@@ -25,7 +25,7 @@ export async function loadCopy<Exports>(
   const { outputFiles } = await build({
     stdin: {
       contents: files.map((file) => `export * from './${file}.js';`).join('\n'),
-      resolveDir: join(root, 'marble-tests', folder),
+      resolveDir: join(root, 'marble-tests/clusters', folder),
     },
     bundle: true,
     packages: 'external',

@@ -1,5 +1,5 @@
 /** One run of a cluster, step by step. It prepares a scenario, and replays a diagram. */
-import type { ClusterConfig, Message, NodeId } from '../../lib/index.js';
+import type { ClusterConfig, Message, NodeId } from '../../../lib/index.js';
 import type { Envelope, Event, Mark } from './events.js';
 import type { Output, Setup } from './member.js';
 import { Member } from './member.js';

@@ -1,8 +1,8 @@
 /** Prints a run as a test with a marble diagram, and replays such a diagram. */
 import type { Observable } from 'rxjs';
 import { defer, map, merge, mergeMap, take } from 'rxjs';
-import type { LogEntries, LogPosition, NodeId, Snapshot } from '../../lib/index.js';
-import { lastPosition } from '../../lib/index.js';
+import type { LogEntries, LogPosition, NodeId, Snapshot } from '../../../lib/index.js';
+import { lastPosition } from '../../../lib/index.js';
 import { scenarioNamed } from './catalog.js';
 import type { Envelope, Mark } from './events.js';
 import { markOf } from './events.js';

@@ -3,12 +3,12 @@
  * takes the decisions. The questions of `disk-check.ts` and the barrier of `rejoin.ts` run on
  * promises, so this file imitates them, without incarnations, and with one barrier per node.
  */
-import type { Peer, StartState } from '../../adapters/replica/start/rules.js';
-import { decide } from '../../adapters/replica/start/rules.js';
-import { generationsPerEntry } from '../../adapters/storage/store.js';
-import type { LogPosition, NodeId } from '../../lib/index.js';
-import { clusterOf, origin, toDemoted } from '../../lib/index.js';
-import { Disk } from '../lib/disk.js';
+import type { Peer, StartState } from '../../../adapters/node/replica/start/rules.js';
+import { decide } from '../../../adapters/node/replica/start/rules.js';
+import { generationsPerEntry } from '../../../adapters/storage/store.js';
+import type { LogPosition, NodeId } from '../../../lib/index.js';
+import { clusterOf, origin, toDemoted } from '../../../lib/index.js';
+import { Disk } from '../../lib/disk.js';
 import type { Event } from './events.js';
 import { Member } from './member.js';
 

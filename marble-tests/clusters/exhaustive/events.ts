@@ -1,5 +1,5 @@
 /** What can happen at a node. */
-import type { Input, NodeId } from '../../lib/index.js';
+import type { Input, NodeId } from '../../../lib/index.js';
 import type { StartMessage } from './empty-disk.js';
 
 /** The letters of bounds and diagrams. A bound counts all of them except `w`, `m` and `d`. */

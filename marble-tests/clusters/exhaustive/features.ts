@@ -1,5 +1,5 @@
 /** The features that `pairs.ts` combines. `events.ts` has the marks. */
-import type { NodeId } from '../../lib/index.js';
+import type { NodeId } from '../../../lib/index.js';
 import type { Cluster } from './cluster.js';
 
 /** The nodes of a pair, with a letter for each. a leads when the search begins. */

@@ -4,7 +4,7 @@
  * planted bug, a read without a round of heartbeats.
  */
 import { it } from 'vitest';
-import { marbles } from '../marbles.js';
+import { marbles } from '../../marbles.js';
 import { violationIn } from './diagram.js';
 
 it(

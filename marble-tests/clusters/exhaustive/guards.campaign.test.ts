@@ -4,7 +4,7 @@
  */
 import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
-import { seed, shareOf } from '../search.js';
+import { seed, shareOf } from '../../search.js';
 import type { Build } from './build.js';
 import { buildWith } from './build.js';
 import { shuffledMutants } from './guards.js';

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Instrumenter } from '@stryker-mutator/instrumenter';
-import { root } from '../mutants/workshop.js';
+import { root } from '../../mutants/workshop.js';
 import type { Bug } from './bugs.js';
 
 /**

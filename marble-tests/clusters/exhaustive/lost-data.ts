@@ -1,6 +1,6 @@
 /** Scenarios in which a disk is wiped, copied or doubled. `events.ts` has the marks. */
-import type { ClusterConfig, Message } from '../../lib/index.js';
-import { clusterOf, isVoter, lastIndex, toDemoted, toJointConsensus } from '../../lib/index.js';
+import type { ClusterConfig, Message } from '../../../lib/index.js';
+import { clusterOf, isVoter, lastIndex, toDemoted, toJointConsensus } from '../../../lib/index.js';
 import type { Cluster } from './cluster.js';
 import type { Setup } from './member.js';
 import type { Scenario } from './scenarios.js';

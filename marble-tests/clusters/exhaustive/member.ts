@@ -1,5 +1,5 @@
 /** One real `Node`, with a disk, a state machine and a client. Nothing happens by itself. */
-import { PlainNode } from '../../adapters/lab/run/rules.js';
+import { PlainNode } from '../../../adapters/tools/lab/run/rules.js';
 import type {
   Action,
   ClusterConfig,
@@ -8,9 +8,9 @@ import type {
   NodeId,
   RaftConfig,
   Recovered,
-} from '../../lib/index.js';
-import { ConfigError, Node, positionedEntries } from '../../lib/index.js';
-import { Disk } from '../lib/disk.js';
+} from '../../../lib/index.js';
+import { ConfigError, Node, positionedEntries } from '../../../lib/index.js';
+import { Disk } from '../../lib/disk.js';
 import type { Envelope, Event } from './events.js';
 import type { Fact } from './properties.js';
 import { Tally } from './quorums.js';

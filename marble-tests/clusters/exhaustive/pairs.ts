@@ -1,6 +1,6 @@
 /** A scenario for each pair of features, and each number of voters that fits into four nodes. */
-import type { ClusterConfig, NodeId } from '../../lib/index.js';
-import { clusterOf, isMember, toDemoted, toJointConsensus } from '../../lib/index.js';
+import type { ClusterConfig, NodeId } from '../../../lib/index.js';
+import { clusterOf, isMember, toDemoted, toJointConsensus } from '../../../lib/index.js';
 import type { Bounds } from './bounds.js';
 import type { Cluster } from './cluster.js';
 import type { Cast, Feature, FeatureName } from './features.js';

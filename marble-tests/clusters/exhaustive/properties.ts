@@ -3,7 +3,7 @@
  * contradict each other are a violation, however much time lies between them. The numbers are
  * those of the simulator's invariants.
  */
-import type { LogPosition, NodeId } from '../../lib/index.js';
+import type { LogPosition, NodeId } from '../../../lib/index.js';
 
 export type Fact =
   /** A node leads this term. `terms` are those of its entries after the index `base`. */

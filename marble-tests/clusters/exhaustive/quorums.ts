@@ -2,7 +2,7 @@
  * The rules (Q): a node leads, commits and answers a read only with replies of a quorum. This file
  * counts the replies itself, so a wrong count shows at once, without a run up to the damage.
  */
-import type { ClusterConfig, Message, NodeId } from '../../lib/index.js';
+import type { ClusterConfig, Message, NodeId } from '../../../lib/index.js';
 import type { View } from './view.js';
 import { configAt, termAt } from './view.js';
 

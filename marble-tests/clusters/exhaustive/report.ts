@@ -26,7 +26,7 @@ export function verify(
   const which =
     second.outcome === 'violation' ? 'the shortest run' : 'a run, maybe not the shortest';
   throw new Error(
-    `${rule}\nThis is ${which}. Paste it into marble-tests/exhaustive/found.test.ts:\n\n` +
+    `${rule}\nThis is ${which}. Paste it into marble-tests/clusters/exhaustive/found.test.ts:\n\n` +
       formatTest(name, rule, run),
   );
 }

@@ -1,7 +1,7 @@
 /** No run within the bounds breaks a rule. Prints the states and the time of each search. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { shareOf, sized } from '../search.js';
+import { shareOf, sized } from '../../search.js';
 import { formatBounds } from './bounds.js';
 import { buildWith } from './build.js';
 import { catalog } from './catalog.js';
@@ -41,6 +41,6 @@ it('the gate searches each scenario of each pair of features', () => {
 });
 
 it('the page on tests has the numbers of searches', () => {
-  const page = readFileSync(new URL('../../docs/internals/tests.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../../docs/internals/tests.md', import.meta.url), 'utf8');
   expect(page).toContain(`| searches | ${rowsOf('gate').length} | ${rowsOf('campaign').length} |`);
 });

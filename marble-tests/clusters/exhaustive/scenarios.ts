@@ -1,6 +1,6 @@
 /** The prepared states from which the search begins, and its bounds. `events.ts` has the marks. */
-import type { ClusterConfig } from '../../lib/index.js';
-import { clusterOf, toDemoted, toJointConsensus } from '../../lib/index.js';
+import type { ClusterConfig } from '../../../lib/index.js';
+import { clusterOf, toDemoted, toJointConsensus } from '../../../lib/index.js';
 import type { Bounds } from './bounds.js';
 import { Cluster } from './cluster.js';
 import { MemberWithStartRules } from './empty-disk.js';

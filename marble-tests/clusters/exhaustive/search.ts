@@ -18,7 +18,7 @@
  * `reductions.test.ts` compares the result with that of a search without them.
  */
 import { getHeapStatistics } from 'node:v8';
-import type { NodeId } from '../../lib/index.js';
+import type { NodeId } from '../../../lib/index.js';
 import type { Bounds } from './bounds.js';
 import { sharesOf } from './bounds.js';
 import type { Cluster } from './cluster.js';

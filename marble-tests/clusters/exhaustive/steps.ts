@@ -2,7 +2,7 @@
  * The states of single nodes, and the steps between them. A node is deterministic, so a real `Node`
  * takes each step once, and the search looks it up afterwards.
  */
-import type { NodeId } from '../../lib/index.js';
+import type { NodeId } from '../../../lib/index.js';
 import { keyOf } from './canonical.js';
 import type { Cluster } from './cluster.js';
 import type { Event } from './events.js';

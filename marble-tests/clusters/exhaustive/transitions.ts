@@ -1,6 +1,6 @@
 /** The rules (T): what one input may change in the term, the vote and the log of a node. */
-import type { ClusterConfig, Input, LogPosition, NodeId } from '../../lib/index.js';
-import { positionedEntries } from '../../lib/index.js';
+import type { ClusterConfig, Input, LogPosition, NodeId } from '../../../lib/index.js';
+import { positionedEntries } from '../../../lib/index.js';
 import { isQuorum } from './quorums.js';
 import type { View } from './view.js';
 import { termAt } from './view.js';

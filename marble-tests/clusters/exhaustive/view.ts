@@ -1,7 +1,7 @@
 /** A copy of what the rules read of a node, so that they can compare it before and after a step. */
-import type { ClusterConfig, LogPosition, Node, NodeId, Role } from '../../lib/index.js';
-import { positionedEntries } from '../../lib/index.js';
-import { joiningVote } from '../../lib/stages.js';
+import type { ClusterConfig, LogPosition, Node, NodeId, Role } from '../../../lib/index.js';
+import { positionedEntries } from '../../../lib/index.js';
+import { joiningVote } from '../../../lib/stages.js';
 
 export interface View {
   readonly id: NodeId;

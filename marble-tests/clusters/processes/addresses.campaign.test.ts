@@ -2,7 +2,7 @@
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
-import { freeAddresses } from '../free-addresses.js';
+import { freeAddresses } from '../../free-addresses.js';
 import { cleanUp, Run, stopAll, temporaryFolder, untilReady } from './cluster.js';
 import { NodeProcess } from './nodes.js';
 

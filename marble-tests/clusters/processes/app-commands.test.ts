@@ -3,12 +3,12 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { Snippets } from '../snippets.js';
+import { Snippets } from '../../snippets.js';
 import { cleanUp, program, Run, temporaryFolder } from './cluster.js';
 
 const snippets = new Snippets('docs/guides/app-data.md', 'app-commands');
 const page = readFileSync(
-  new URL('../../docs/guides/operating-an-app.md', import.meta.url),
+  new URL('../../../docs/guides/operating-an-app.md', import.meta.url),
   'utf8',
 );
 const folder = temporaryFolder();

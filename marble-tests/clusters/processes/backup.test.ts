@@ -2,7 +2,7 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
-import { freeAddresses } from '../free-addresses.js';
+import { freeAddresses } from '../../free-addresses.js';
 import type { ProcessResult } from './cluster.js';
 import { cleanUp, Cluster, Run, until } from './cluster.js';
 import { Load } from './load.js';

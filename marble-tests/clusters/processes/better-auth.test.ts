@@ -14,13 +14,13 @@ import {
 import type { BetterAuthOptions, BetterAuthPlugin } from 'better-auth';
 import { getAuthTables } from 'better-auth/db';
 import { z } from 'zod';
-import { defineLogin } from '../../adapters/app/auth/index.js';
-import type { App } from '../../adapters/app/index.js';
-import { defineApp } from '../../adapters/app/index.js';
-import type { AppNode } from '../../adapters/app/node.js';
-import { startApp } from '../../adapters/app/node.js';
-import { freeAddresses } from '../free-addresses.js';
-import { inCampaign } from '../search.js';
+import { defineLogin } from '../../../adapters/data/app/auth/index.js';
+import type { App } from '../../../adapters/data/app/index.js';
+import { defineApp } from '../../../adapters/data/app/index.js';
+import type { AppNode } from '../../../adapters/data/app/node.js';
+import { startApp } from '../../../adapters/data/app/node.js';
+import { freeAddresses } from '../../free-addresses.js';
+import { inCampaign } from '../../search.js';
 
 const [a = '', b = '', c = ''] = await freeAddresses(3);
 const folder = mkdtempSync(join(tmpdir(), 'rxraft-'));

@@ -4,8 +4,8 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { freeAddresses } from '../free-addresses.js';
-import { Snippets } from '../snippets.js';
+import { freeAddresses } from '../../free-addresses.js';
+import { Snippets } from '../../snippets.js';
 import type { ProcessResult } from './cluster.js';
 import { cleanUp, program, Run, temporaryFolder } from './cluster.js';
 

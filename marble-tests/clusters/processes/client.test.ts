@@ -6,13 +6,13 @@ import { createConnection, createServer } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import { connect } from '../../adapters/rpc/node-connection.js';
-import { maxKeyBytes, maxValueBytes } from '../../adapters/store/commands.js';
+import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
+import { connect } from '../../../adapters/node/rpc/node-connection.js';
+import { maxKeyBytes, maxValueBytes } from '../../../adapters/data/store/commands.js';
 import type { ProcessResult } from './cluster.js';
 import { cleanUp, Cluster, program, Run, temporaryFolder } from './cluster.js';
 import { askOn, get } from './load.js';
-import { inCampaign, sized } from '../search.js';
+import { inCampaign, sized } from '../../search.js';
 
 let cluster: Cluster;
 const client = (args: readonly string[], input?: Uint8Array): Promise<ProcessResult> =>
@@ -209,7 +209,7 @@ describe('help and status', () => {
   });
 
   it('prints help of at most 80 columns for every command', async () => {
-    const helpTexts = fileURLToPath(new URL('../releases/help-texts.mjs', import.meta.url));
+    const helpTexts = fileURLToPath(new URL('../../releases/help-texts.mjs', import.meta.url));
     const { stdout } = await new Run([program], { program: helpTexts }).ended;
     const texts = JSON.parse(stdout.toString()) as [command: string[], help: string][];
     expect(texts.length).toBeGreaterThan(9);

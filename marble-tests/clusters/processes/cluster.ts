@@ -8,11 +8,13 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { onTestFailed, TestRunner } from 'vitest';
-import type { ClusterReport, NodeReport } from '../../adapters/cli/status.js';
-import { clusterReport } from '../../adapters/cli/status.js';
-import { freeAddresses } from '../free-addresses.js';
+import type { ClusterReport, NodeReport } from '../../../adapters/tools/cli/cluster/status.js';
+import { clusterReport } from '../../../adapters/tools/cli/cluster/status.js';
+import { freeAddresses } from '../../free-addresses.js';
 
-export const program = fileURLToPath(new URL('../../dist/adapters/cli/main.js', import.meta.url));
+export const program = fileURLToPath(
+  new URL('../../../dist/adapters/cli/main.js', import.meta.url),
+);
 
 /** All running processes. `cleanUp` ends them, also after a failed test. */
 const running = new Set<ChildProcess>();

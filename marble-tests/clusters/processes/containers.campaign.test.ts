@@ -13,7 +13,7 @@ import { cleanUp, Run, stopAll, temporaryFolder, untilReady } from './cluster.js
 afterEach(cleanUp);
 
 const read = (file: string): string =>
-  readFileSync(fileURLToPath(new URL(`../../${file}`, import.meta.url)), 'utf8');
+  readFileSync(fileURLToPath(new URL(`../../../${file}`, import.meta.url)), 'utf8');
 
 const manual = read('docs/guides/production.md');
 const kubernetes = read('examples/kubernetes.yaml');

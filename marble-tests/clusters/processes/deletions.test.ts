@@ -4,17 +4,17 @@ import { join } from 'node:path';
 import { concatMap, firstValueFrom } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { defineApp, migration, table } from '../../adapters/app/index.js';
-import { startApp } from '../../adapters/app/node.js';
-import { keyValueNode } from '../../adapters/key-value/embedded.js';
-import { freeAddresses } from '../free-addresses.js';
-import { inCampaign } from '../search.js';
+import { defineApp, migration, table } from '../../../adapters/data/app/index.js';
+import { startApp } from '../../../adapters/data/app/node.js';
+import { keyValueNode } from '../../../adapters/data/key-value/embedded.js';
+import { freeAddresses } from '../../free-addresses.js';
+import { inCampaign } from '../../search.js';
 import { cleanUp, Run, temporaryFolder, until } from './cluster.js';
 
 const folder = temporaryFolder();
 const [address = ''] = await freeAddresses(1);
 const env = { RXRAFT_NODES: address, TMPDIR: temporaryFolder() };
-const entryPoint = new URL('../../dist/bundles/library/app.js', import.meta.url).href;
+const entryPoint = new URL('../../../dist/bundles/library/app.js', import.meta.url).href;
 const quiet = { timeoutMs: 60_000, onWarning: () => undefined };
 const placeOf = (name: string) => ({
   ...quiet,

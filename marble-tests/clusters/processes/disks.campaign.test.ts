@@ -2,7 +2,7 @@
 import { readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
-import { freeAddresses } from '../free-addresses.js';
+import { freeAddresses } from '../../free-addresses.js';
 import { cleanUp, isReady, Run, temporaryFolder, until } from './cluster.js';
 import { Nodes } from './nodes.js';
 import { copyFiles, leaderOf, lose, put, verdict, waitUntilFull } from './disks.js';

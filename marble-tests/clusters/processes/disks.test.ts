@@ -5,8 +5,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { isCopy } from '../../adapters/storage/disk/copy-detection.js';
-import { freeAddresses } from '../free-addresses.js';
+import { isCopy } from '../../../adapters/storage/disk/copy-detection.js';
+import { freeAddresses } from '../../free-addresses.js';
 import { cleanUp, isReady, Run, temporaryFolder, until } from './cluster.js';
 import { Load } from './load.js';
 import { NodeProcess, Nodes } from './nodes.js';

@@ -6,7 +6,7 @@ import { expect, vi } from 'vitest';
 import type { NodeProcess, Nodes } from './nodes.js';
 
 const manual = readFileSync(
-  fileURLToPath(new URL('../../docs/guides/recovery.md', import.meta.url)),
+  fileURLToPath(new URL('../../../docs/guides/recovery.md', import.meta.url)),
   'utf8',
 );
 

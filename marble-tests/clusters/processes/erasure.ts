@@ -4,8 +4,8 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, afterEach, expect, it } from 'vitest';
-import { freeAddresses } from '../free-addresses.js';
-import { Snippets } from '../snippets.js';
+import { freeAddresses } from '../../free-addresses.js';
+import { Snippets } from '../../snippets.js';
 import { cleanUp, program, Run, stopAll, temporaryFolder, until, untilReady } from './cluster.js';
 
 const ann = 'ann@example.com';

@@ -5,10 +5,10 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { freeAddresses } from '../free-addresses.js';
+import { freeAddresses } from '../../free-addresses.js';
 import { cleanUp, program, startProcess, temporaryFolder } from './cluster.js';
 
-const root = fileURLToPath(new URL('../..', import.meta.url));
+const root = fileURLToPath(new URL('../../..', import.meta.url));
 
 let data: string;
 let ports: string;

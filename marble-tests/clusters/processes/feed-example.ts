@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePorts, program, temporaryFolder, until } from './cluster.js';
 
-const root = fileURLToPath(new URL('../..', import.meta.url));
+const root = fileURLToPath(new URL('../../..', import.meta.url));
 
 export const guide = readFileSync(join(root, 'docs/guides/operator-in-production.md'), 'utf8');
 

@@ -3,12 +3,12 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { filter, firstValueFrom, type Observable } from 'rxjs';
 import { afterAll, expect, it } from 'vitest';
-import { makeCertificates } from '../../adapters/cli/certs-command.js';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import { connect } from '../../adapters/rpc/node-connection.js';
-import { replica } from '../../adapters/reducer/replica.js';
-import { freeAddresses } from '../free-addresses.js';
-import { Snippets } from '../snippets.js';
+import { makeCertificates } from '../../../adapters/tools/cli/cluster/certs-command.js';
+import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
+import { connect } from '../../../adapters/node/rpc/node-connection.js';
+import { replica } from '../../../adapters/node/reducer/replica.js';
+import { freeAddresses } from '../../free-addresses.js';
+import { Snippets } from '../../snippets.js';
 import { cleanUp, Run, temporaryFolder } from './cluster.js';
 
 const pages = ['reducers', 'key-value'];

@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { maxValueBytes } from '../../adapters/store/commands.js';
+import { maxValueBytes } from '../../../adapters/data/store/commands.js';
 import { cleanUp, Cluster, temporaryFolder, until } from './cluster.js';
 
 let cluster: Cluster;

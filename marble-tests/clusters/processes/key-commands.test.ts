@@ -7,9 +7,9 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { keyValueClient } from '../../adapters/key-value/client.js';
-import { freeAddresses } from '../free-addresses.js';
-import { Snippets } from '../snippets.js';
+import { keyValueClient } from '../../../adapters/data/key-value/client.js';
+import { freeAddresses } from '../../free-addresses.js';
+import { Snippets } from '../../snippets.js';
 import { cleanUp, Cluster, program, temporaryFolder } from './cluster.js';
 
 const page = new Snippets('docs/guides/key-value.md', 'key-value-page');
@@ -147,7 +147,7 @@ it('restored files belong to the owner of the folder, also if root runs the comm
 
 it('Ctrl-C removes the incomplete file, and keeps the earlier one', () => {
   const cwd = temporaryFolder();
-  const module = new URL('../server/output-file.js', pathToFileURL(program));
+  const module = new URL('../node/server/output-file.js', pathToFileURL(program));
   const script = `import { writeOutputFile } from '${module.href}';
     await writeOutputFile('file', async (write) => write(Buffer.from('old')));
     await writeOutputFile('file', (write) => {

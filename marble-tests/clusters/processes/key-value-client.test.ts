@@ -1,9 +1,9 @@
 /** The key-value client on a real cluster whose leader is killed. */
 import { afterEach, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import type { WatchEvent } from '../../adapters/key-value/client.js';
-import { keyValueClient } from '../../adapters/key-value/client.js';
-import { OutcomeUnknown } from '../../adapters/state-machine/state-machine.js';
+import type { WatchEvent } from '../../../adapters/data/key-value/client.js';
+import { keyValueClient } from '../../../adapters/data/key-value/client.js';
+import { OutcomeUnknown } from '../../../adapters/state-machine/state-machine.js';
 import { cleanUp, Cluster } from './cluster.js';
 
 afterEach(cleanUp);

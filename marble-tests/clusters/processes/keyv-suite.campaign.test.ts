@@ -9,8 +9,8 @@ import { Keyv } from 'keyv-5';
 import * as vitest from 'vitest';
 import { afterAll } from 'vitest';
 import { WebSocket } from 'ws';
-import { keyValueClient } from '../../adapters/key-value/client.js';
-import { KeyvRxraft } from '../../adapters/key-value/keyv.js';
+import { keyValueClient } from '../../../adapters/data/key-value/client.js';
+import { KeyvRxraft } from '../../../adapters/data/key-value/keyv.js';
 import { cleanUp, Cluster, temporaryFolder } from './cluster.js';
 
 type Suite = (test: typeof vitest, keyv: typeof Keyv, adapter: () => KeyvRxraft) => void;

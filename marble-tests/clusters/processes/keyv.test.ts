@@ -4,8 +4,8 @@ import { Keyv } from 'keyv-5';
 import { from, lastValueFrom, toArray } from 'rxjs';
 import { afterAll, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { keyValueClient } from '../../adapters/key-value/client.js';
-import { KeyvRxraft } from '../../adapters/key-value/keyv.js';
+import { keyValueClient } from '../../../adapters/data/key-value/client.js';
+import { KeyvRxraft } from '../../../adapters/data/key-value/keyv.js';
 import { cleanUp, Cluster } from './cluster.js';
 
 const { nodes } = await Cluster.start();

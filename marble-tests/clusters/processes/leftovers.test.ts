@@ -3,8 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { chownSync, readdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
-import { fromRedux, replica } from '../../adapters/reducer/replica.js';
-import { freeAddresses } from '../free-addresses.js';
+import { fromRedux, replica } from '../../../adapters/node/reducer/replica.js';
+import { freeAddresses } from '../../free-addresses.js';
 import { cleanUp, program, temporaryFolder } from './cluster.js';
 
 afterEach(cleanUp);

@@ -2,8 +2,8 @@
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import { connect } from '../../adapters/rpc/node-connection.js';
+import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
+import { connect } from '../../../adapters/node/rpc/node-connection.js';
 import { cleanUp, freePorts, Run, temporaryFolder } from './cluster.js';
 import { askOn, put } from './load.js';
 

@@ -1,12 +1,12 @@
 /** Clients that write constantly, and check later that all acknowledged writes are still there. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Answer, Request } from '../../adapters/key-value/protocol.js';
-import { toNodeRequest, toStoreAnswer } from '../../adapters/key-value/protocol.js';
-import type { NodeAnswer, NodeRequest } from '../../adapters/replica/protocol.js';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import type { Connection } from '../../adapters/rpc/connection.js';
-import { connect } from '../../adapters/rpc/node-connection.js';
-import type { Condition } from '../../adapters/store/commands.js';
+import type { Answer, Request } from '../../../adapters/data/key-value/protocol.js';
+import { toNodeRequest, toStoreAnswer } from '../../../adapters/data/key-value/protocol.js';
+import type { NodeAnswer, NodeRequest } from '../../../adapters/node/replica/protocol.js';
+import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
+import type { Connection } from '../../../adapters/node/rpc/connection.js';
+import { connect } from '../../../adapters/node/rpc/node-connection.js';
+import type { Condition } from '../../../adapters/data/store/commands.js';
 import { until } from './cluster.js';
 
 export type NodeConnection = Connection<NodeRequest, NodeAnswer>;

@@ -3,11 +3,11 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, it } from 'vitest';
-import { freeAddresses } from '../free-addresses.js';
+import { freeAddresses } from '../../free-addresses.js';
 import { cleanUp, Run, temporaryFolder } from './cluster.js';
 import { NodeProcess } from './nodes.js';
 
-const root = fileURLToPath(new URL('../../', import.meta.url));
+const root = fileURLToPath(new URL('../../../', import.meta.url));
 const readJson = (path: string): unknown => JSON.parse(readFileSync(path, 'utf8'));
 
 afterAll(cleanUp);
@@ -28,13 +28,13 @@ function sourcesOf(file: string): string[] {
 
 const ofNode = [
   'lib/node.ts',
-  'adapters/replica/node.ts',
-  'adapters/server/host.ts',
-  'adapters/server/monitoring/metrics.ts',
+  'adapters/node/replica/node.ts',
+  'adapters/node/server/host.ts',
+  'adapters/node/server/monitoring/metrics.ts',
   'adapters/storage/disk/disk-store.ts',
   'adapters/network/websocket/websocket-network.ts',
-  'adapters/key-value/host.ts',
-  'adapters/app/run/runtime.ts',
+  'adapters/data/key-value/host.ts',
+  'adapters/data/app/run/runtime.ts',
 ];
 
 it('rxraft get loads no code of a node, and no installed package', async () => {
@@ -49,7 +49,7 @@ it('rxraft get loads no code of a node, and no installed package', async () => {
   const files = filesOf(env.NODE_V8_COVERAGE);
   expect(files.filter((file) => !file.startsWith(join(root, 'dist')))).toEqual([]);
   const sources = files.flatMap(sourcesOf);
-  expect(sources).toContain('adapters/cli/key-commands.ts');
+  expect(sources).toContain('adapters/tools/cli/keys/key-commands.ts');
   expect(ofNode.filter((source) => !existsSync(join(root, source)))).toEqual([]);
   expect(ofNode.filter((source) => sources.includes(source))).toEqual([]);
 });

@@ -1,8 +1,8 @@
 /** Adds and removes members under load, and restarts clusters whose members have changed. */
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { ClusterReport } from '../../adapters/cli/status.js';
-import { clusterReport } from '../../adapters/cli/status.js';
+import type { ClusterReport } from '../../../adapters/tools/cli/cluster/status.js';
+import { clusterReport } from '../../../adapters/tools/cli/cluster/status.js';
 import type { ProcessResult } from './cluster.js';
 import { cleanUp, Cluster, freePorts, Run, temporaryFolder, until, untilReady } from './cluster.js';
 import { Load } from './load.js';

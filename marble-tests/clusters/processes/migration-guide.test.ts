@@ -3,11 +3,11 @@ import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import type { App } from '../../adapters/app/index.js';
-import { defineApp, table } from '../../adapters/app/index.js';
-import { startApp } from '../../adapters/app/node.js';
-import { freeAddresses } from '../free-addresses.js';
-import { Snippets } from '../snippets.js';
+import type { App } from '../../../adapters/data/app/index.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import { startApp } from '../../../adapters/data/app/node.js';
+import { freeAddresses } from '../../free-addresses.js';
+import { Snippets } from '../../snippets.js';
 import { consoleBlocks, terminal } from './terminal.js';
 
 const guide = new Snippets('docs/guides/changing-an-app.md', 'migration-guide');

@@ -1,6 +1,6 @@
 /** Nodes as processes that a test starts, stops and kills. `cleanUp` ends them. */
 import { join } from 'node:path';
-import { freeAddresses } from '../free-addresses.js';
+import { freeAddresses } from '../../free-addresses.js';
 import type { ProcessResult, RunOptions } from './cluster.js';
 import { isReady, Run, temporaryFolder, until, untilReady } from './cluster.js';
 

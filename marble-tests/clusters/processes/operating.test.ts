@@ -4,11 +4,11 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { keyValueClient, OutcomeUnknown } from '../../adapters/key-value/client.js';
+import { keyValueClient, OutcomeUnknown } from '../../../adapters/data/key-value/client.js';
 import { cleanUp, Cluster, program, Run, until, untilReady } from './cluster.js';
 import { Nodes } from './nodes.js';
 
-const root = fileURLToPath(new URL('../../', import.meta.url));
+const root = fileURLToPath(new URL('../../../', import.meta.url));
 const guides = ['production', 'security', 'monitoring', 'recovery', 'key-value'];
 const pages = [...guides.map((page) => `guides/${page}`), 'reference/limits'];
 const manual = pages.map((page) => readFileSync(`${root}docs/${page}.md`, 'utf8')).join('\n');

@@ -11,8 +11,8 @@ import { Subscription, type Observable } from 'rxjs';
 import { webSocket } from 'rxjs/webSocket';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { feedUrl, followFeed, type Bookmark, type Frame } from '../../examples/feed/feed.js';
-import { initialState, reducerOf, type Post } from '../../examples/feed/model.js';
+import { feedUrl, followFeed, type Bookmark, type Frame } from '../../../examples/feed/feed.js';
+import { initialState, reducerOf, type Post } from '../../../examples/feed/model.js';
 import { cleanUp, until } from './cluster.js';
 import { blocksOf, startFeedExample, type FeedExample } from './feed-example.js';
 
@@ -125,7 +125,7 @@ afterAll(async () => {
 });
 
 it('each snippet after the server node is in the example', () => {
-  const folder = new URL('../../examples/feed/', import.meta.url);
+  const folder = new URL('../../../examples/feed/', import.meta.url);
   const bare = (code: string): string => code.replace(/\s*\/\/ .*|^ +/gm, '');
   const source = readdirSync(folder)
     .filter((name) => name.endsWith('.ts'))

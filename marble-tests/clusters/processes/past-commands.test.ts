@@ -4,12 +4,12 @@ import { cpSync, readdirSync, symlinkSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { defineApp, table } from '../../adapters/app/index.js';
-import { startApp } from '../../adapters/app/node.js';
-import { keyValueNode } from '../../adapters/key-value/embedded.js';
-import { receiveBackup } from '../../adapters/server/backup.js';
-import { freeAddresses } from '../free-addresses.js';
-import { inCampaign } from '../search.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import { startApp } from '../../../adapters/data/app/node.js';
+import { keyValueNode } from '../../../adapters/data/key-value/embedded.js';
+import { receiveBackup } from '../../../adapters/node/server/backup.js';
+import { freeAddresses } from '../../free-addresses.js';
+import { inCampaign } from '../../search.js';
 import { cleanUp, Run, startProcess, temporaryFolder, until } from './cluster.js';
 
 const folder = temporaryFolder();
@@ -120,7 +120,7 @@ it.each([
 
 it('Ctrl-C during the writing of a file lets the reader around it clean up', async () => {
   const cwd = temporaryFolder();
-  const server = new URL('../../dist/adapters/server/', import.meta.url).href;
+  const server = new URL('../../../dist/adapters/node/server/', import.meta.url).href;
   const script = `import { writeFile } from 'node:fs/promises';
     import { interruptible } from '${server}interrupt.js';
     import { writeOutputFile } from '${server}output-file.js';

@@ -1,7 +1,7 @@
 /** Runs the stories of docs/guides/recovery.md with its commands, on three processes under load. */
 import { rmSync } from 'node:fs';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
-import { freeAddresses } from '../free-addresses.js';
+import { freeAddresses } from '../../free-addresses.js';
 import { cleanUp, until } from './cluster.js';
 import { courses, linesOf, oldMembers, Shop, snippets } from './recovery-shop.js';
 

@@ -6,9 +6,9 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { promisify } from 'node:util';
 import { onTestFinished } from 'vitest';
-import { clusterReport } from '../../adapters/cli/status.js';
-import { freeAddresses } from '../free-addresses.js';
-import { Snippets } from '../snippets.js';
+import { clusterReport } from '../../../adapters/tools/cli/cluster/status.js';
+import { freeAddresses } from '../../free-addresses.js';
+import { Snippets } from '../../snippets.js';
 import { program, Run, temporaryFolder, until } from './cluster.js';
 
 export const snippets = new Snippets('docs/guides/recovery.md', 'recovery-guide');

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import { encodeHello } from '../../adapters/network/websocket/handshake.js';
+import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
+import { encodeHello } from '../../../adapters/network/websocket/handshake.js';
 import { cleanUp, Cluster, freePorts, isAlive, Run, temporaryFolder } from './cluster.js';
 import { get, Load, LoadClient, put } from './load.js';
 

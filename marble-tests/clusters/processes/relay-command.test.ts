@@ -1,10 +1,10 @@
 /** The command `rxraft relay`, and the relay of the example, as processes. */
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
-import { defaultLimits } from '../../adapters/relay/options.js';
-import { freeAddresses } from '../free-addresses.js';
-import { answer, join } from '../relay/clients.js';
-import { Snippets } from '../snippets.js';
+import { defaultLimits } from '../../../adapters/node/relay/options.js';
+import { freeAddresses } from '../../free-addresses.js';
+import { answer, join } from '../../node/relay/clients.js';
+import { Snippets } from '../../snippets.js';
 import { cleanUp, Run, until } from './cluster.js';
 
 afterEach(cleanUp);
@@ -88,7 +88,7 @@ it('takes a public address with --insecure', async () => {
 });
 
 it('the relay of the example takes a port and an origin', async () => {
-  const program = fileURLToPath(new URL('../../examples/tabs/relay.mjs', import.meta.url));
+  const program = fileURLToPath(new URL('../../../examples/tabs/relay.mjs', import.meta.url));
   const [address = ''] = await freeAddresses(1);
   const [url, origin] = [`ws://${address}`, 'https://game.example'];
   new Run([address.split(':')[1] ?? '', origin], { program });

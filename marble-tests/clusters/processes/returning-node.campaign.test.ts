@@ -8,8 +8,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { freeAddresses } from '../free-addresses.js';
-import { Snippets } from '../snippets.js';
+import { freeAddresses } from '../../free-addresses.js';
+import { Snippets } from '../../snippets.js';
 
 const driver = `
 const [id, folder, addresses] = process.argv.slice(2);

@@ -3,7 +3,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { get } from 'node:https';
 import { dirname, join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { errorsOf, Snippets } from '../snippets.js';
+import { errorsOf, Snippets } from '../../snippets.js';
 import { cleanUp, freePorts, Run, until } from './cluster.js';
 import { blocksOf } from './feed-example.js';
 

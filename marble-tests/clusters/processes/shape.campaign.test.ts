@@ -2,8 +2,8 @@
 import { fileURLToPath } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, expect, it } from 'vitest';
-import { shapePrograms } from '../how-to/page.js';
-import { Snippets } from '../snippets.js';
+import { shapePrograms } from '../../data/how-to/page.js';
+import { Snippets } from '../../snippets.js';
 import { cleanUp, freePorts, Run, temporaryFolder, until } from './cluster.js';
 
 const program = fileURLToPath(new URL('shape-app.mjs', import.meta.url));

@@ -1,11 +1,11 @@
 /** Starts each program of examples/shop as a user does, and types the commands that it suggests. */
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, it } from 'vitest';
-import { freeAddresses } from '../free-addresses.js';
+import { freeAddresses } from '../../free-addresses.js';
 import { cleanUp, Run, temporaryFolder } from './cluster.js';
 import { terminal } from './terminal.js';
 
-const program = fileURLToPath(new URL('../../examples/shop/start.mjs', import.meta.url));
+const program = fileURLToPath(new URL('../../../examples/shop/start.mjs', import.meta.url));
 
 afterEach(cleanUp);
 

@@ -5,10 +5,10 @@ import type { Observable } from 'rxjs';
 import { firstValueFrom } from 'rxjs';
 import { afterAll, it, vi } from 'vitest';
 import { WebSocket } from 'ws';
-import { connect } from '../../adapters/app/client/connect.js';
-import type { AppError } from '../../adapters/app/index.js';
+import { connect } from '../../../adapters/data/app/client/connect.js';
+import type { AppError } from '../../../adapters/data/app/index.js';
 import { cleanUp, freePorts, Run, temporaryFolder, until } from './cluster.js';
-import { inCampaign } from '../search.js';
+import { inCampaign } from '../../search.js';
 
 const program = fileURLToPath(new URL('slow-app.mjs', import.meta.url));
 const timeoutMs = 100_000;

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
-import { recordedRun } from '../../adapters/lab/recording.js';
-import { replay } from '../trace/model.js';
+import { recordedRun } from '../../../adapters/tools/lab/recording.js';
+import { replay } from '../../trace/model.js';
 import { cleanUp, freePorts, Run, temporaryFolder } from './cluster.js';
 import { LoadClient, put } from './load.js';
 

@@ -1,11 +1,11 @@
 /** Runs the program and the commands of the guide to triggers. */
 import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { noop } from 'rxjs';
-import type { App } from '../../adapters/app/index.js';
-import { triggerState } from '../../adapters/app/index.js';
-import { startApp } from '../../adapters/app/node.js';
-import { freeAddresses } from '../free-addresses.js';
-import { Snippets } from '../snippets.js';
+import type { App } from '../../../adapters/data/app/index.js';
+import { triggerState } from '../../../adapters/data/app/index.js';
+import { startApp } from '../../../adapters/data/app/node.js';
+import { freeAddresses } from '../../free-addresses.js';
+import { Snippets } from '../../snippets.js';
 import { cleanUp, temporaryFolder, until } from './cluster.js';
 import { consoleBlocks, terminal } from './terminal.js';
 

@@ -2,10 +2,10 @@
 import { first, firstValueFrom } from 'rxjs';
 import { afterAll, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import type { KeyValueStore, WatchOptions } from '../../adapters/key-value/client.js';
-import { keyValueClient } from '../../adapters/key-value/client.js';
-import { keyValueNode } from '../../adapters/key-value/embedded.js';
-import { freeAddresses } from '../free-addresses.js';
+import type { KeyValueStore, WatchOptions } from '../../../adapters/data/key-value/client.js';
+import { keyValueClient } from '../../../adapters/data/key-value/client.js';
+import { keyValueNode } from '../../../adapters/data/key-value/embedded.js';
+import { freeAddresses } from '../../free-addresses.js';
 import { cleanUp, Run, temporaryFolder, untilReady } from './cluster.js';
 
 /** The stream up to its first values. */

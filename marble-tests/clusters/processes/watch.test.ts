@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { cleanUp, Cluster, Run } from './cluster.js';
-import { inCampaign } from '../search.js';
+import { inCampaign } from '../../search.js';
 
 afterEach(cleanUp);
 

@@ -1,5 +1,5 @@
 /** Planted bugs of liveness that the check must find in the scenarios of the gate. */
-import type { Mutant } from '../mutants/mutant.js';
+import type { Mutant } from '../../mutants/mutant.js';
 import type { Scenario } from './check.js';
 import { amongThree, gateSamples, samplesOf, slowClusters } from './scenarios.js';
 

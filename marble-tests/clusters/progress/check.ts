@@ -13,10 +13,10 @@
  *
  * `progress.slow.test.ts` lists the faults, and the check must find each planted bug of `bugs.ts`.
  */
-import { clock } from '../../adapters/clock/clock.js';
-import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import type { Action, ClusterConfig, Priority } from '../../lib/index.js';
-import { comparePositions, loop, Node, raft, toJointConsensus } from '../../lib/index.js';
+import { clock } from '../../../adapters/clock/clock.js';
+import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
+import type { Action, ClusterConfig, Priority } from '../../../lib/index.js';
+import { comparePositions, loop, Node, raft, toJointConsensus } from '../../../lib/index.js';
 import type { Command, Speed } from './cluster.js';
 import { Cluster, fast } from './cluster.js';
 

@@ -1,10 +1,10 @@
 /** Real loops with the default options in virtual time. A test controls their links and disks. */
 import type { OperatorFunction, Subscriber, Subscription } from 'rxjs';
 import { Observable, Subject } from 'rxjs';
-import type { clock } from '../../adapters/clock/clock.js';
-import type { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import { Random } from '../../adapters/testing/simulation/faults.js';
-import type * as core from '../../lib/index.js';
+import type { clock } from '../../../adapters/clock/clock.js';
+import type { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
+import { Random } from '../../../adapters/tools/testing/simulation/faults.js';
+import type * as core from '../../../lib/index.js';
 import { Frames } from './frames.js';
 
 /** The product under test: this source, or a release. */

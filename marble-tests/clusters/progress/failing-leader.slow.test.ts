@@ -2,12 +2,12 @@
 import type { Subscription } from 'rxjs';
 import { identity, map, merge, Observable, pipe, Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { clock } from '../../adapters/clock/clock.js';
-import { latency, memoryNetwork } from '../../adapters/network/memory-network.js';
-import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import { Random } from '../../adapters/testing/simulation/faults.js';
-import type { ClockInput, Input, NodeId, StateMachineInput } from '../../lib/index.js';
-import { loop, raft } from '../../lib/index.js';
+import { clock } from '../../../adapters/clock/clock.js';
+import { latency, memoryNetwork } from '../../../adapters/network/memory-network.js';
+import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
+import { Random } from '../../../adapters/tools/testing/simulation/faults.js';
+import type { ClockInput, Input, NodeId, StateMachineInput } from '../../../lib/index.js';
+import { loop, raft } from '../../../lib/index.js';
 import { Frames } from './frames.js';
 
 const ids = ['a', 'b', 'c'];

@@ -1,6 +1,6 @@
 /** Every pattern of broken links among five nodes. `RXRAFT_SHARE` selects a part of them. */
 import { expect, it } from 'vitest';
-import { seed, shareOf } from '../search.js';
+import { seed, shareOf } from '../../search.js';
 import { checkAll, checkWith } from './build.js';
 import { amongFive } from './scenarios.js';
 

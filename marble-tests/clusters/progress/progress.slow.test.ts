@@ -12,7 +12,7 @@
  *     and reads (`speeds` in scenarios.ts)
  */
 import { describe, expect, it } from 'vitest';
-import { seed, sized } from '../search.js';
+import { seed, sized } from '../../search.js';
 import { checkAll, checkWith } from './build.js';
 import type { Scenario } from './check.js';
 import type { SpeedName } from './scenarios.js';

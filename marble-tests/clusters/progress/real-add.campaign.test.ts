@@ -1,6 +1,6 @@
 /** The waits between nodes are long enough for a node that joins a slow cluster. */
 import { afterEach, expect, it } from 'vitest';
-import { cleanUp } from '../cluster/cluster.js';
+import { cleanUp } from '../processes/cluster.js';
 import { slowClusters, SlowNodes } from './slow-nodes.js';
 
 afterEach(cleanUp);

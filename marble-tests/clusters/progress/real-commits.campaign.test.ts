@@ -1,7 +1,7 @@
 /** Slow clusters of real processes commit with the default options. Prints how long they take. */
 import { randomBytes } from 'node:crypto';
 import { afterEach, expect, it } from 'vitest';
-import { cleanUp } from '../cluster/cluster.js';
+import { cleanUp } from '../processes/cluster.js';
 import type { Conditions } from './slow-nodes.js';
 import { SlowNodes } from './slow-nodes.js';
 

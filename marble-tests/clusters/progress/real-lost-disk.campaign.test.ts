@@ -1,6 +1,6 @@
 /** The waits of the start rules are long enough for a slow cluster. */
 import { afterEach, expect, it } from 'vitest';
-import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
+import { cleanUp, temporaryFolder } from '../processes/cluster.js';
 import { slowClusters, SlowNodes } from './slow-nodes.js';
 
 afterEach(cleanUp);

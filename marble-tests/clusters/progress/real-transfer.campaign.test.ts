@@ -3,7 +3,7 @@
  * steps down before its first write is done.
  */
 import { afterEach, expect, it } from 'vitest';
-import { cleanUp } from '../cluster/cluster.js';
+import { cleanUp } from '../processes/cluster.js';
 import { SlowNodes } from './slow-nodes.js';
 
 afterEach(cleanUp);

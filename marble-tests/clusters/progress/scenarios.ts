@@ -1,6 +1,6 @@
 /** The faults that the check of progress tries. */
-import { Random } from '../../adapters/testing/simulation/faults.js';
-import type { Priority } from '../../lib/index.js';
+import { Random } from '../../../adapters/tools/testing/simulation/faults.js';
+import type { Priority } from '../../../lib/index.js';
 import type { Scenario } from './check.js';
 import type { Speed } from './cluster.js';
 

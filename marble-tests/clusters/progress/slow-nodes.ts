@@ -6,10 +6,10 @@ import type { Socket } from 'node:net';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import type { NodeStatus } from '../../adapters/replica/protocol.js';
-import { Run, temporaryFolder, until } from '../cluster/cluster.js';
-import { NodeProcess } from '../cluster/nodes.js';
-import { freeAddresses } from '../free-addresses.js';
+import type { NodeStatus } from '../../../adapters/node/replica/protocol.js';
+import { Run, temporaryFolder, until } from '../processes/cluster.js';
+import { NodeProcess } from '../processes/nodes.js';
+import { freeAddresses } from '../../free-addresses.js';
 
 export interface Conditions {
   readonly roundTripMs?: number;

@@ -8,11 +8,11 @@
 import { rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, expect, it } from 'vitest';
-import { removeRecordsFile } from '../../adapters/storage/disk/records-file.js';
-import { Random } from '../../adapters/testing/simulation/faults.js';
-import { cleanUp, isReady, until } from '../cluster/cluster.js';
-import { freeAddresses } from '../free-addresses.js';
-import { seed, shareOf } from '../search.js';
+import { removeRecordsFile } from '../../../adapters/storage/disk/records-file.js';
+import { Random } from '../../../adapters/tools/testing/simulation/faults.js';
+import { cleanUp, isReady, until } from '../processes/cluster.js';
+import { freeAddresses } from '../../free-addresses.js';
+import { seed, shareOf } from '../../search.js';
 import { Image } from './image.js';
 import { Ledger } from './ledger.js';
 import { Member } from './member.js';

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, statfsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
-import { until } from '../cluster/cluster.js';
+import { until } from '../processes/cluster.js';
 
 export class Image {
   /** Where it is mounted. */
@@ -16,7 +16,9 @@ export class Image {
   static async create(): Promise<Image> {
     const root = process.env['RXRAFT_IMAGES'];
     if (!root)
-      throw new Error('this test mounts images: start it with marble-tests/real-disks/run');
+      throw new Error(
+        'this test mounts images: start it with marble-tests/clusters/real-disks/run',
+      );
     const image = new Image(mkdtempSync(join(root, 'node-')));
     await image.shell('truncate -s 500M image; mkfs.ext4 -q -b 4096 -m 0 image; mkdir disk');
     await image.mount();

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
-import { until } from '../cluster/cluster.js';
+import { until } from '../processes/cluster.js';
 import type { Member } from './member.js';
 
 type Row = Readonly<Record<'name' | 'x' | 'y' | 'z' | 'text', string> & { write: number }>;

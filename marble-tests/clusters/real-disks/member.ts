@@ -2,8 +2,8 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { askNode } from '../../adapters/server/ask-node.js';
-import { Run } from '../cluster/cluster.js';
+import { askNode } from '../../../adapters/node/server/ask-node.js';
+import { Run } from '../processes/cluster.js';
 import type { Image } from './image.js';
 
 const program = fileURLToPath(new URL('program.mjs', import.meta.url));

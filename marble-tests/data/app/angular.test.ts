@@ -11,22 +11,22 @@ import {
 } from '@angular/core';
 import { catchError, defer, firstValueFrom, map, of, Subject } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import type { AppError } from '../../adapters/app/client/angular.js';
+import type { AppError } from '../../../adapters/data/app/client/angular.js';
 import {
   outsideZone,
   provideClient,
   provideServerClient,
-} from '../../adapters/app/client/angular.js';
-import type { AppClient } from '../../adapters/app/client/connect.js';
+} from '../../../adapters/data/app/client/angular.js';
+import type { AppClient } from '../../../adapters/data/app/client/connect.js';
 import {
   connect,
   optimistic,
   paged,
   Refused,
   withRefusals,
-} from '../../adapters/app/client/connect.js';
-import { AppCluster } from '../../adapters/testing/app-cluster.js';
-import { marbles } from '../marbles.js';
+} from '../../../adapters/data/app/client/connect.js';
+import { AppCluster } from '../../../adapters/tools/testing/app-cluster.js';
+import { marbles } from '../../marbles.js';
 import { seen } from './slow-link.js';
 import { started, tracker } from './tracker.js';
 

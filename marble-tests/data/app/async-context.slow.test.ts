@@ -1,7 +1,7 @@
 /** An app starts only where the `enterWith` of one user's guard can't reach the next user. */
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { freeAddresses } from '../free-addresses.js';
+import { freeAddresses } from '../../free-addresses.js';
 import { newFolder } from './served.js';
 
 async function start(flags: string[] = [], NODE_OPTIONS = '') {

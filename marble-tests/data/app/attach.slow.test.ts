@@ -8,7 +8,7 @@ import { firstValueFrom } from 'rxjs';
 import { webSocket } from 'rxjs/webSocket';
 import { describe, expect, it, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
-import { ConfigError } from '../../adapters/app/index.js';
+import { ConfigError } from '../../../adapters/data/app/index.js';
 import { ann } from './notes.js';
 import { authenticate, listen, page, patiently, PlainPage, serve, startOne } from './served.js';
 

@@ -2,14 +2,14 @@
 import { filter } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import type { AppError } from '../../adapters/app/index.js';
-import { defineApp, table } from '../../adapters/app/index.js';
-import type { LocalApp } from '../../adapters/app/local.js';
-import { startApp } from '../../adapters/app/node.js';
-import { askNode } from '../../adapters/server/ask-node.js';
-import type { MemoryDisk } from '../../adapters/storage/memory-store.js';
-import type { AppClusterOptions } from '../../adapters/testing/app-cluster.js';
-import { freeAddresses } from '../free-addresses.js';
+import type { AppError } from '../../../adapters/data/app/index.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import type { LocalApp } from '../../../adapters/data/app/local.js';
+import { startApp } from '../../../adapters/data/app/node.js';
+import { askNode } from '../../../adapters/node/server/ask-node.js';
+import type { MemoryDisk } from '../../../adapters/storage/memory-store.js';
+import type { AppClusterOptions } from '../../../adapters/tools/testing/app-cluster.js';
+import { freeAddresses } from '../../free-addresses.js';
 import { newFolder } from './served.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 

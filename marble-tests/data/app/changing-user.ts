@@ -1,12 +1,12 @@
 /** A page whose next connection has another user, as after a login in another tab. */
 import type { SchedulerLike } from 'rxjs';
 import { asyncScheduler } from 'rxjs';
-import { apiOf } from '../../adapters/app/client/api.js';
-import { Client } from '../../adapters/app/client/client.js';
-import type { App } from '../../adapters/app/index.js';
-import type { Sessions } from '../../adapters/app/live/sessions.js';
-import { callerOf } from '../../adapters/app/model/users.js';
-import type { ClientFrame } from '../../adapters/app/wire/frames.js';
+import { apiOf } from '../../../adapters/data/app/client/api.js';
+import { Client } from '../../../adapters/data/app/client/client.js';
+import type { App } from '../../../adapters/data/app/index.js';
+import type { Sessions } from '../../../adapters/data/app/live/sessions.js';
+import { callerOf } from '../../../adapters/data/app/model/users.js';
+import type { ClientFrame } from '../../../adapters/data/app/wire/frames.js';
 
 /** `logIn` ends the connection. The client reconnects after at least 50 ms. */
 export function pageWithLogin<A extends App>(

@@ -1,8 +1,8 @@
 /** Commands: their failures, repetitions and limits. */
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import type { CommandContext } from '../../adapters/app/index.js';
-import { defineApp, Refused, table } from '../../adapters/app/index.js';
+import type { CommandContext } from '../../../adapters/data/app/index.js';
+import { defineApp, Refused, table } from '../../../adapters/data/app/index.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 const tables = { counts: table(z.number()), texts: table(z.string()) };

@@ -1,11 +1,11 @@
 /** Crons through failovers, deploys, downtime and changes of daylight saving time. */
 import { expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import type { When } from '../../adapters/app/index.js';
-import { ConfigError, cron, defineApp, Refused, table } from '../../adapters/app/index.js';
-import { AppCluster } from '../../adapters/testing/app-cluster.js';
-import { withPrefix } from '../../adapters/store/index.js';
-import { marbles } from '../marbles.js';
+import type { When } from '../../../adapters/data/app/index.js';
+import { ConfigError, cron, defineApp, Refused, table } from '../../../adapters/data/app/index.js';
+import { AppCluster } from '../../../adapters/tools/testing/app-cluster.js';
+import { withPrefix } from '../../../adapters/data/store/index.js';
+import { marbles } from '../../marbles.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 const [minute, hour, day] = [60_000, 3_600_000, 86_400_000];

@@ -1,7 +1,7 @@
 /** What the cursors of a page reveal, and where they hold. */
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { defineApp, table } from '../../adapters/app/index.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
 import { SteppedCluster } from './stepped-cluster.js';
 
 const { app, command } = defineApp({

@@ -1,10 +1,10 @@
 /** Migrations that take long, fail or fill the store, and rolling deploys with them. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { defineApp, migration, table } from '../../adapters/app/index.js';
-import { CodeRunner } from '../../adapters/app/leader/code-runner.js';
-import { RanTooLong } from '../../adapters/app/run/run-limit.js';
-import type { AppClusterOptions } from '../../adapters/testing/app-cluster.js';
+import { defineApp, migration, table } from '../../../adapters/data/app/index.js';
+import { CodeRunner } from '../../../adapters/data/app/leader/supervision/code-runner.js';
+import { RanTooLong } from '../../../adapters/data/app/run/run-limit.js';
+import type { AppClusterOptions } from '../../../adapters/tools/testing/app-cluster.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 type Migrate = (old: string, key: string) => string | null;

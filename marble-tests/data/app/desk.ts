@@ -2,11 +2,11 @@
 import { join } from 'node:path';
 import { onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { cron, defineApp, Refused, table } from '../../adapters/app/index.js';
-import type { AppNode, AppOptions } from '../../adapters/app/node.js';
-import { startApp } from '../../adapters/app/node.js';
-import { makeCertificates } from '../../adapters/cli/certs-command.js';
-import { freeAddresses } from '../free-addresses.js';
+import { cron, defineApp, Refused, table } from '../../../adapters/data/app/index.js';
+import type { AppNode, AppOptions } from '../../../adapters/data/app/node.js';
+import { startApp } from '../../../adapters/data/app/node.js';
+import { makeCertificates } from '../../../adapters/tools/cli/cluster/certs-command.js';
+import { freeAddresses } from '../../free-addresses.js';
 import { newFolder } from './served.js';
 
 const Ticket = z.object({

@@ -1,9 +1,9 @@
 /** An app in virtual time. */
 import { catchError, from, map, of } from 'rxjs';
 import { it } from 'vitest';
-import type { AppError } from '../../adapters/app/index.js';
-import { AppCluster } from '../../adapters/testing/app-cluster.js';
-import { marbles } from '../marbles.js';
+import type { AppError } from '../../../adapters/data/app/index.js';
+import { AppCluster } from '../../../adapters/tools/testing/app-cluster.js';
+import { marbles } from '../../marbles.js';
 import { seats } from './seats.js';
 
 it(

@@ -2,9 +2,9 @@
 import { firstValueFrom, noop } from 'rxjs';
 import { describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import type { App, ErrorContext } from '../../adapters/app/index.js';
-import { cron, defineApp, table } from '../../adapters/app/index.js';
-import type { AppOptions } from '../../adapters/app/node.js';
+import type { App, ErrorContext } from '../../../adapters/data/app/index.js';
+import { cron, defineApp, table } from '../../../adapters/data/app/index.js';
+import type { AppOptions } from '../../../adapters/data/app/node.js';
 import { SteppedCluster } from './stepped-cluster.js';
 
 const User = z.object({ id: z.string(), token: z.string() });

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { firstValueFrom } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { defineApp, Refused, table } from '../../adapters/app/index.js';
-import { startApp } from '../../adapters/app/node.js';
-import { makeCertificates } from '../../adapters/cli/certs-command.js';
-import { freeAddresses } from '../free-addresses.js';
-import { PortClient } from '../server/security/port-client.js';
+import { defineApp, Refused, table } from '../../../adapters/data/app/index.js';
+import { startApp } from '../../../adapters/data/app/node.js';
+import { makeCertificates } from '../../../adapters/tools/cli/cluster/certs-command.js';
+import { freeAddresses } from '../../free-addresses.js';
+import { PortClient } from '../../node/server/security/port-client.js';
 import { newFolder, patiently } from './served.js';
 
 function fail(_: unknown, isFault: boolean): void {

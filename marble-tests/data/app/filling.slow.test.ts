@@ -1,12 +1,12 @@
 /** What waits for a new index, and what does not. Each test decides when the index is complete. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { Admin } from '../../adapters/app/admin/admin.js';
-import { browse } from '../../adapters/app/admin/dashboard/browse.js';
-import type { AppState } from '../../adapters/app/data/app-state.js';
-import type { Catalogue } from '../../adapters/app/data/catalogue.js';
-import { defineApp, table } from '../../adapters/app/index.js';
-import type { Sessions } from '../../adapters/app/live/sessions.js';
+import { Admin } from '../../../adapters/data/app/admin/admin.js';
+import { browse } from '../../../adapters/data/app/admin/dashboard/browse.js';
+import type { AppState } from '../../../adapters/data/app/data/app-state.js';
+import type { Catalogue } from '../../../adapters/data/app/data/catalogue.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import type { Sessions } from '../../../adapters/data/app/live/sessions.js';
 import { ann, startLogins } from './logins.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 

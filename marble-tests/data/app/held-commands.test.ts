@@ -1,7 +1,7 @@
 /** Commands that wait behind a migration or slow code, and work that is blamed wrongly. */
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { defineApp, table } from '../../adapters/app/index.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 function program(migrations = {}, onRun: (value: number) => unknown = () => null) {

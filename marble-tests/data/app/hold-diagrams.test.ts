@@ -3,12 +3,12 @@ import type { ObservableInput } from 'rxjs';
 import { EMPTY, fromEvent, map, mergeMap, NEVER, Subject, timer } from 'rxjs';
 import { it, vi } from 'vitest';
 import { z } from 'zod';
-import { editCall } from '../../adapters/app/admin/edits.js';
-import type { Target } from '../../adapters/app/client/api.js';
-import { targetOf } from '../../adapters/app/client/api.js';
-import type { TaskContext, TaskOptions } from '../../adapters/app/index.js';
-import { cancelAllCall } from '../../adapters/app/leader/cancel-all.js';
-import { byHold, holdCall, resumeCall } from '../../adapters/app/leader/hold.js';
+import { editCall } from '../../../adapters/data/app/admin/edits.js';
+import type { Target } from '../../../adapters/data/app/client/api.js';
+import { targetOf } from '../../../adapters/data/app/client/api.js';
+import type { TaskContext, TaskOptions } from '../../../adapters/data/app/index.js';
+import { cancelAllCall } from '../../../adapters/data/app/leader/background/cancel-all.js';
+import { byHold, holdCall, resumeCall } from '../../../adapters/data/app/leader/background/hold.js';
 import { app, disksOf, procedures, startJournal, task } from './journal.js';
 import { timeline } from './timeline.js';
 

@@ -1,7 +1,7 @@
 /** The work of the login goes on during a hold, and that of its triggers waits. */
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { defineLogin } from '../../adapters/app/auth/index.js';
-import { loginTimes } from '../../adapters/app/wire/time-limits.js';
+import { defineLogin } from '../../../adapters/data/app/auth/index.js';
+import { loginTimes } from '../../../adapters/data/app/wire/time-limits.js';
 import { app, command, trigger } from './logins.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 

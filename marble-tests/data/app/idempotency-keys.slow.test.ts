@@ -1,14 +1,14 @@
 /** The keys of tasks in a cluster, and in a copy of its disk that runs the same timers again. */
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { editCall } from '../../adapters/app/admin/edits.js';
-import type { Target } from '../../adapters/app/client/api.js';
-import { targetOf } from '../../adapters/app/client/api.js';
-import type { When } from '../../adapters/app/index.js';
-import { Refused } from '../../adapters/app/index.js';
-import { idsAfter } from '../../adapters/app/leader/timer-ids.js';
-import { plainValues } from '../../adapters/app/model/users.js';
-import { MemoryDisk } from '../../adapters/storage/memory-store.js';
+import { editCall } from '../../../adapters/data/app/admin/edits.js';
+import type { Target } from '../../../adapters/data/app/client/api.js';
+import { targetOf } from '../../../adapters/data/app/client/api.js';
+import type { When } from '../../../adapters/data/app/index.js';
+import { Refused } from '../../../adapters/data/app/index.js';
+import { idsAfter } from '../../../adapters/data/app/leader/background/timer-ids.js';
+import { plainValues } from '../../../adapters/data/app/model/users.js';
+import { MemoryDisk } from '../../../adapters/storage/memory-store.js';
 import { app, command, task } from './journal.js';
 import { SteppedCluster } from './stepped-cluster.js';
 

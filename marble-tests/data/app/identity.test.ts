@@ -2,9 +2,9 @@
 import { firstValueFrom } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { optimistic } from '../../adapters/app/client/connect.js';
-import type { AppError } from '../../adapters/app/index.js';
-import { defineApp, table } from '../../adapters/app/index.js';
+import { optimistic } from '../../../adapters/data/app/client/connect.js';
+import type { AppError } from '../../../adapters/data/app/index.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
 import { pageWithLogin } from './changing-user.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 

@@ -3,11 +3,11 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import * as fc from 'fast-check';
 import { describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import type { ContextOf, Procedure } from '../../adapters/app/index.js';
-import { defineApp, Refused, table } from '../../adapters/app/index.js';
-import { AppCluster } from '../../adapters/testing/app-cluster.js';
-import { marbles } from '../marbles.js';
-import { sized } from '../search.js';
+import type { ContextOf, Procedure } from '../../../adapters/data/app/index.js';
+import { defineApp, Refused, table } from '../../../adapters/data/app/index.js';
+import { AppCluster } from '../../../adapters/tools/testing/app-cluster.js';
+import { marbles } from '../../marbles.js';
+import { sized } from '../../search.js';
 import { seen } from './slow-link.js';
 import { SteppedCluster } from './stepped-cluster.js';
 

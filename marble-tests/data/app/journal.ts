@@ -2,11 +2,11 @@
 import type { Observable } from 'rxjs';
 import { defer, mergeMap, pairwise, startWith, Subject } from 'rxjs';
 import { z } from 'zod';
-import type { AppClient } from '../../adapters/app/client/connect.js';
-import type { App, When } from '../../adapters/app/index.js';
-import { defineApp, Refused, table } from '../../adapters/app/index.js';
-import type { AppClusterOptions } from '../../adapters/testing/index.js';
-import { AppCluster } from '../../adapters/testing/index.js';
+import type { AppClient } from '../../../adapters/data/app/client/connect.js';
+import type { App, When } from '../../../adapters/data/app/index.js';
+import { defineApp, Refused, table } from '../../../adapters/data/app/index.js';
+import type { AppClusterOptions } from '../../../adapters/tools/testing/index.js';
+import { AppCluster } from '../../../adapters/tools/testing/index.js';
 
 export const { command, task, query, app } = defineApp({
   user: z.string(),

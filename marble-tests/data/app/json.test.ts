@@ -4,12 +4,12 @@ import * as fc from 'fast-check';
 import { firstValueFrom } from 'rxjs';
 import { expect, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
-import { Refused } from '../../adapters/app/wire/errors.js';
-import { optimistic, preload } from '../../adapters/app/client/connect.js';
-import type { AsJson } from '../../adapters/app/index.js';
-import { defineApp, table } from '../../adapters/app/index.js';
-import { parseJson, strictJson } from '../../adapters/app/wire/json.js';
-import { encodeInput } from '../../adapters/app/live/input.js';
+import { Refused } from '../../../adapters/data/app/wire/errors.js';
+import { optimistic, preload } from '../../../adapters/data/app/client/connect.js';
+import type { AsJson } from '../../../adapters/data/app/index.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import { parseJson, strictJson } from '../../../adapters/data/app/wire/json.js';
+import { encodeInput } from '../../../adapters/data/app/live/input.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 const jsonOf = (value: unknown): string | undefined => strictJson(value, 'the result');

@@ -1,12 +1,12 @@
 /** On disk, reading a record costs time and memory, so a step reads only a few large ones. */
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { Admin } from '../../adapters/app/admin/admin.js';
-import { browse } from '../../adapters/app/admin/dashboard/browse.js';
-import type { AppState } from '../../adapters/app/data/app-state.js';
-import { defineApp, migration, table } from '../../adapters/app/index.js';
-import type { Sessions } from '../../adapters/app/live/sessions.js';
-import { keyOf } from '../../adapters/store/index.js';
+import { Admin } from '../../../adapters/data/app/admin/admin.js';
+import { browse } from '../../../adapters/data/app/admin/dashboard/browse.js';
+import type { AppState } from '../../../adapters/data/app/data/app-state.js';
+import { defineApp, migration, table } from '../../../adapters/data/app/index.js';
+import type { Sessions } from '../../../adapters/data/app/live/sessions.js';
+import { keyOf } from '../../../adapters/data/store/index.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 const who = { name: 'ann', role: 'admin', prefixes: [], address: '' } as const;

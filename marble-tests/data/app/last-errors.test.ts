@@ -1,7 +1,7 @@
 /** Which error texts a node keeps of one name. */
 import { expect, it } from 'vitest';
-import { Refused } from '../../adapters/app/index.js';
-import { Tally } from '../../adapters/app/run/statistics.js';
+import { Refused } from '../../../adapters/data/app/index.js';
+import { Tally } from '../../../adapters/data/app/run/statistics.js';
 
 it('keeps five faults and five refusals, and counts equal texts', () => {
   let now = 0;

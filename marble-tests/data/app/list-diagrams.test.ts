@@ -3,12 +3,12 @@ import type { Observable } from 'rxjs';
 import { debounceTime, distinctUntilChanged, map, switchMap, timer } from 'rxjs';
 import { describe, it } from 'vitest';
 import { z } from 'zod';
-import type { Paged } from '../../adapters/app/client/connect.js';
-import { paged } from '../../adapters/app/client/connect.js';
-import { openList } from '../../adapters/app/client/paged.js';
-import type { ContextOf, Selection } from '../../adapters/app/index.js';
-import { defineApp, Refused, table } from '../../adapters/app/index.js';
-import { AppCluster } from '../../adapters/testing/index.js';
+import type { Paged } from '../../../adapters/data/app/client/connect.js';
+import { paged } from '../../../adapters/data/app/client/connect.js';
+import { openList } from '../../../adapters/data/app/client/paged.js';
+import type { ContextOf, Selection } from '../../../adapters/data/app/index.js';
+import { defineApp, Refused, table } from '../../../adapters/data/app/index.js';
+import { AppCluster } from '../../../adapters/tools/testing/index.js';
 import { timeline } from './timeline.js';
 
 const Letter = z.object({ shelf: z.string(), next: z.string(), letter: z.string() });

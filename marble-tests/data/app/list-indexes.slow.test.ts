@@ -2,9 +2,9 @@
 import * as fc from 'fast-check';
 import { expect, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
-import type { Database, ReadOnlyDatabase } from '../../adapters/app/index.js';
-import { defineApp, table } from '../../adapters/app/index.js';
-import { AppCluster } from '../../adapters/testing/app-cluster.js';
+import type { Database, ReadOnlyDatabase } from '../../../adapters/data/app/index.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import { AppCluster } from '../../../adapters/tools/testing/app-cluster.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 const Card = z.object({

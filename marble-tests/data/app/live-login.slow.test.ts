@@ -6,11 +6,11 @@ import { customSession } from 'better-auth/plugins/custom-session';
 import { organization } from 'better-auth/plugins/organization';
 import { BehaviorSubject, first, firstValueFrom } from 'rxjs';
 import { describe, expect, expectTypeOf, it, onTestFinished } from 'vitest';
-import { defineLogin } from '../../adapters/app/auth/index.js';
-import { closeCodes } from '../../adapters/app/wire/frames.js';
-import { startApp } from '../../adapters/app/node.js';
-import { freeAddresses } from '../free-addresses.js';
-import { sized } from '../search.js';
+import { defineLogin } from '../../../adapters/data/app/auth/index.js';
+import { closeCodes } from '../../../adapters/data/app/wire/frames.js';
+import { startApp } from '../../../adapters/data/app/node.js';
+import { freeAddresses } from '../../free-addresses.js';
+import { sized } from '../../search.js';
 import { ann, openPage, startLogins, team } from './logins.js';
 import { listen, newFolder } from './served.js';
 

@@ -1,10 +1,10 @@
 /** When a login runs again, and what its page may do meanwhile. Each run takes 2 ms. */
 import { asyncScheduler, map, tap } from 'rxjs';
 import { expect, it } from 'vitest';
-import { liveLogin, runPacer } from '../../adapters/app/live/live-login.js';
-import type { LoginRun } from '../../adapters/app/live/login-run.js';
-import { serverFor } from '../../adapters/app/model/users.js';
-import { marbles } from '../marbles.js';
+import { liveLogin, runPacer } from '../../../adapters/data/app/live/live-login.js';
+import type { LoginRun } from '../../../adapters/data/app/live/login-run.js';
+import { serverFor } from '../../../adapters/data/app/model/users.js';
+import { marbles } from '../../marbles.js';
 
 interface Story {
   changes?: string;

@@ -2,11 +2,11 @@
 import type { ObservableInput } from 'rxjs';
 import { from, noop, VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { Client } from '../../adapters/app/client/client.js';
-import type { SocketEvents } from '../../adapters/app/client/connection.js';
-import type { AppClusterOptions } from '../../adapters/testing/app-cluster.js';
-import { AppCluster } from '../../adapters/testing/app-cluster.js';
-import { advance } from '../stepped-time.js';
+import { Client } from '../../../adapters/data/app/client/client.js';
+import type { SocketEvents } from '../../../adapters/data/app/client/connection.js';
+import type { AppClusterOptions } from '../../../adapters/tools/testing/app-cluster.js';
+import { AppCluster } from '../../../adapters/tools/testing/app-cluster.js';
+import { advance } from '../../stepped-time.js';
 import { ann, bob, notes, runs } from './notes.js';
 
 class Time extends VirtualTimeScheduler {

@@ -3,7 +3,7 @@ import { runInNewContext } from 'node:vm';
 import { firstValueFrom } from 'rxjs';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { defineApp, table } from '../../adapters/app/index.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
 import { SteppedCluster } from './stepped-cluster.js';
 
 const { command, query, app } = defineApp({

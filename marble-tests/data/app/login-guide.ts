@@ -1,5 +1,5 @@
 /** The files of docs/guides/login.md, and their variants with an active organization. */
-import { Snippets } from '../snippets.js';
+import { Snippets } from '../../snippets.js';
 
 function replaced(code: string, part: string, replacement: string): string {
   if (!code.includes(part)) throw new Error(`the guide's file lacks this text: ${part}`);

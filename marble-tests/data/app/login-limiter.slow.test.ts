@@ -3,9 +3,9 @@ import { betterAuth } from 'better-auth';
 import { emailOTP } from 'better-auth/plugins/email-otp';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { tableOf } from '../../adapters/app/auth/models.js';
-import { defineApp, table } from '../../adapters/app/index.js';
-import type { AppNode } from '../../adapters/app/node.js';
+import { tableOf } from '../../../adapters/data/app/auth/models.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import type { AppNode } from '../../../adapters/data/app/node.js';
 import { ann, startLogins, team } from './logins.js';
 
 type Logins = Awaited<ReturnType<typeof startLogins>>;

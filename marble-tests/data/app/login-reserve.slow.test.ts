@@ -1,9 +1,9 @@
 import { betterAuth } from 'better-auth';
 import { expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { defineLogin } from '../../adapters/app/auth/index.js';
-import { defineApp, table } from '../../adapters/app/index.js';
-import { AppCluster } from '../../adapters/testing/app-cluster.js';
+import { defineLogin } from '../../../adapters/data/app/auth/index.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import { AppCluster } from '../../../adapters/tools/testing/app-cluster.js';
 import { ann } from './logins.js';
 
 const origin = 'http://localhost';

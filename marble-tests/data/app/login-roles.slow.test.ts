@@ -3,12 +3,12 @@ import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { connect } from '../../adapters/app/client/connect.js';
-import type { AppError } from '../../adapters/app/index.js';
-import { defineApp, table } from '../../adapters/app/index.js';
-import type { AppNode } from '../../adapters/app/node.js';
-import { startApp } from '../../adapters/app/node.js';
-import { freeAddresses } from '../free-addresses.js';
+import { connect } from '../../../adapters/data/app/client/connect.js';
+import type { AppError } from '../../../adapters/data/app/index.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import type { AppNode } from '../../../adapters/data/app/node.js';
+import { startApp } from '../../../adapters/data/app/node.js';
+import { freeAddresses } from '../../free-addresses.js';
 import { listen, newFolder } from './served.js';
 
 const Member = z.object({

@@ -4,11 +4,11 @@ import type { DBAdapter, Where } from 'better-auth/adapters';
 import { admin } from 'better-auth/plugins/admin';
 import { expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { ConfigError, defineLogin } from '../../adapters/app/auth/index.js';
-import { Reader } from '../../adapters/app/data/reader.js';
-import { defineApp } from '../../adapters/app/index.js';
-import { AppCluster } from '../../adapters/testing/index.js';
-import { marbles } from '../marbles.js';
+import { ConfigError, defineLogin } from '../../../adapters/data/app/auth/index.js';
+import { Reader } from '../../../adapters/data/app/data/reader.js';
+import { defineApp } from '../../../adapters/data/app/index.js';
+import { AppCluster } from '../../../adapters/tools/testing/index.js';
+import { marbles } from '../../marbles.js';
 import { ann, startLogins, team } from './logins.js';
 
 const is = (field: string, value: Where['value']): Where[] => [{ field, value }];

@@ -1,6 +1,6 @@
 /** The turns of conflicting transactions, in virtual time. One character stands for 100 ms. */
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { TurnQueue, Turns } from '../../adapters/app/auth/turns.js';
+import { TurnQueue, Turns } from '../../../adapters/data/app/auth/turns.js';
 
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 

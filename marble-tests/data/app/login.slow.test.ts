@@ -2,7 +2,7 @@
 import { organization } from 'better-auth/plugins/organization';
 import { firstValueFrom, Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { closeCodes } from '../../adapters/app/wire/frames.js';
+import { closeCodes } from '../../../adapters/data/app/wire/frames.js';
 import { ann, openPage, startLogins, team } from './logins.js';
 import { PlainPage } from './served.js';
 

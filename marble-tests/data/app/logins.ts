@@ -5,14 +5,14 @@ import { betterAuth } from 'better-auth';
 import { onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import { z } from 'zod';
-import type { AttachOptions } from '../../adapters/app/live/attach.js';
-import { attach } from '../../adapters/app/live/attach.js';
-import { defineLogin } from '../../adapters/app/auth/index.js';
-import { connect } from '../../adapters/app/client/connect.js';
-import { defineApp, table } from '../../adapters/app/index.js';
-import type { Sessions } from '../../adapters/app/live/sessions.js';
-import type { AppClusterOptions } from '../../adapters/testing/app-cluster.js';
-import { AppCluster } from '../../adapters/testing/app-cluster.js';
+import type { AttachOptions } from '../../../adapters/data/app/live/attach.js';
+import { attach } from '../../../adapters/data/app/live/attach.js';
+import { defineLogin } from '../../../adapters/data/app/auth/index.js';
+import { connect } from '../../../adapters/data/app/client/connect.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import type { Sessions } from '../../../adapters/data/app/live/sessions.js';
+import type { AppClusterOptions } from '../../../adapters/tools/testing/app-cluster.js';
+import { AppCluster } from '../../../adapters/tools/testing/app-cluster.js';
 import { listen } from './served.js';
 
 export const { app, command, query, trigger } = defineApp({

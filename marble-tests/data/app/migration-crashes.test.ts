@@ -3,8 +3,8 @@ import type { SchedulerLike } from 'rxjs';
 import { delay, firstValueFrom, NEVER, timer } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { defineApp, table } from '../../adapters/app/index.js';
-import { Announcements } from '../../adapters/app/leader/announcements.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import { Announcements } from '../../../adapters/data/app/leader/supervision/announcements.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 const kinds = ['timer', 'cron', 'command', 'task'] as const;

@@ -2,12 +2,12 @@
 import { noop } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { Admin } from '../../adapters/app/admin/admin.js';
-import { answerApp } from '../../adapters/app/admin/dashboard/answers.js';
-import { defineApp, migration, table } from '../../adapters/app/index.js';
-import type { Sessions } from '../../adapters/app/live/sessions.js';
-import { plainValues } from '../../adapters/app/model/users.js';
-import { toBytes } from '../../adapters/store/index.js';
+import { Admin } from '../../../adapters/data/app/admin/admin.js';
+import { answerApp } from '../../../adapters/data/app/admin/dashboard/answers.js';
+import { defineApp, migration, table } from '../../../adapters/data/app/index.js';
+import type { Sessions } from '../../../adapters/data/app/live/sessions.js';
+import { plainValues } from '../../../adapters/data/app/model/users.js';
+import { toBytes } from '../../../adapters/data/store/index.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 const Row = z.object({ n: z.number() });

@@ -1,8 +1,8 @@
 /** A migration stops before it loses data. */
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { defineApp, migration, table } from '../../adapters/app/index.js';
-import type { Schema } from '../../adapters/app/model/schema.js';
+import { defineApp, migration, table } from '../../../adapters/data/app/index.js';
+import type { Schema } from '../../../adapters/data/app/model/schema.js';
 import { SteppedCluster } from './stepped-cluster.js';
 
 const ann = { tel: '555', places: [{ zip: '1' }] };

@@ -1,7 +1,7 @@
 /** Programs that change, on data that stays. */
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { defineApp, migration, table } from '../../adapters/app/index.js';
+import { defineApp, migration, table } from '../../../adapters/data/app/index.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 const Row = z.object({ n: z.number() });

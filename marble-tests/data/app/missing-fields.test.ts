@@ -4,13 +4,13 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import * as mini from 'zod/mini';
 import { z as z3 } from 'zod/v3';
-import type { TableLayout } from '../../adapters/app/data/layout.js';
-import { layoutOf } from '../../adapters/app/data/layout.js';
-import { missingFields } from '../../adapters/app/data/missing-fields.js';
-import { withDefaults } from '../../adapters/app/data/rows.js';
-import type { Database } from '../../adapters/app/index.js';
-import { defineApp, table } from '../../adapters/app/index.js';
-import type { Schema } from '../../adapters/app/model/schema.js';
+import type { TableLayout } from '../../../adapters/data/app/data/layout.js';
+import { layoutOf } from '../../../adapters/data/app/data/layout.js';
+import { missingFields } from '../../../adapters/data/app/data/missing-fields.js';
+import { withDefaults } from '../../../adapters/data/app/data/rows.js';
+import type { Database } from '../../../adapters/data/app/index.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import type { Schema } from '../../../adapters/data/app/model/schema.js';
 import { SteppedCluster } from './stepped-cluster.js';
 
 /** The record as a read gets it, or the paths of the fields that it lacks. */

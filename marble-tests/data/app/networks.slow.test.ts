@@ -1,7 +1,7 @@
 /** Pages on slow and changing networks. */
 import { firstValueFrom, map, timer } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { UserLimits } from '../../adapters/app/model/users.js';
+import type { UserLimits } from '../../../adapters/data/app/model/users.js';
 import { ann, notes } from './notes.js';
 import { PlainPage, serve } from './served.js';
 import { LinkedCluster, seen } from './slow-link.js';

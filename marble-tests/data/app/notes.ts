@@ -1,6 +1,6 @@
 /** An app for the tests of pages. `runs` has the name of each query that has run. */
 import { z } from 'zod';
-import { defineApp, Refused, table } from '../../adapters/app/index.js';
+import { defineApp, Refused, table } from '../../../adapters/data/app/index.js';
 
 const Note = z.object({ owner: z.string(), text: z.string() });
 const { command, query, task, app } = defineApp({

@@ -1,7 +1,7 @@
 /** When an optimistic update shows, and when it is taken back. See timeline.ts. */
 import { filter, switchMap, timer } from 'rxjs';
 import { it } from 'vitest';
-import { optimistic } from '../../adapters/app/client/connect.js';
+import { optimistic } from '../../../adapters/data/app/client/connect.js';
 import { disksOf, startJournal } from './journal.js';
 import { timeline } from './timeline.js';
 

@@ -1,8 +1,8 @@
 /** Optimistic updates, on a link with latency. */
 import { map } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { apiOf } from '../../adapters/app/client/api.js';
-import { optimistic, paged } from '../../adapters/app/client/connect.js';
+import { apiOf } from '../../../adapters/data/app/client/api.js';
+import { optimistic, paged } from '../../../adapters/data/app/client/connect.js';
 import { seen } from './slow-link.js';
 import { upTo } from './stepped-cluster.js';
 import type { tracker } from './tracker.js';

@@ -1,11 +1,11 @@
 /** The commands of a client are applied once and in order, and `notApplied` stays true. */
 import { expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { Client } from '../../adapters/app/client/client.js';
-import type { ClientFrame, ServerFrame } from '../../adapters/app/wire/frames.js';
-import { defineApp, table } from '../../adapters/app/index.js';
-import { callerOf } from '../../adapters/app/model/users.js';
-import { advance } from '../stepped-time.js';
+import { Client } from '../../../adapters/data/app/client/client.js';
+import type { ClientFrame, ServerFrame } from '../../../adapters/data/app/wire/frames.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import { callerOf } from '../../../adapters/data/app/model/users.js';
+import { advance } from '../../stepped-time.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 const { command, app } = defineApp({

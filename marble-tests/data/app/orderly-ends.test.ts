@@ -2,7 +2,7 @@
 import { EMPTY, NEVER } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { defineApp, table } from '../../adapters/app/index.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 const writeMs = { a: 40, b: 40, c: 40 };

@@ -1,9 +1,9 @@
 /** More commands than the leader can run: each gets a true answer in time. */
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import type { AppError } from '../../adapters/app/index.js';
-import { defineApp, table } from '../../adapters/app/index.js';
-import type { AppClusterOptions } from '../../adapters/testing/index.js';
+import type { AppError } from '../../../adapters/data/app/index.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import type { AppClusterOptions } from '../../../adapters/tools/testing/index.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 const { app, command, task } = defineApp({ user: z.string(), tables: { made: table(z.int()) } });

@@ -3,11 +3,11 @@ import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { preload } from '../../adapters/app/client/connect.js';
-import { Refused } from '../../adapters/app/index.js';
-import type { AppNode } from '../../adapters/app/node.js';
-import { startApp } from '../../adapters/app/node.js';
-import { freeAddresses } from '../free-addresses.js';
+import { preload } from '../../../adapters/data/app/client/connect.js';
+import { Refused } from '../../../adapters/data/app/index.js';
+import type { AppNode } from '../../../adapters/data/app/node.js';
+import { startApp } from '../../../adapters/data/app/node.js';
+import { freeAddresses } from '../../free-addresses.js';
 import { app, command, openPage, query } from './logins.js';
 import { listen, newFolder } from './served.js';
 

@@ -1,9 +1,9 @@
 /** What a page does with the inputs of its calls. */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { connect, optimistic, paged, preload } from '../../adapters/app/client/connect.js';
-import { defineApp, Refused, table } from '../../adapters/app/index.js';
-import { memoryInUse } from '../memory.js';
+import { connect, optimistic, paged, preload } from '../../../adapters/data/app/client/connect.js';
+import { defineApp, Refused, table } from '../../../adapters/data/app/index.js';
+import { memoryInUse } from '../../memory.js';
 import { seen } from './slow-link.js';
 import { SteppedCluster } from './stepped-cluster.js';
 

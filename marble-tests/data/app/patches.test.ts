@@ -2,10 +2,10 @@
 import * as fc from 'fast-check';
 import { concat, firstValueFrom, from, of, startWith, switchMap, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { connect, preload } from '../../adapters/app/client/connect.js';
-import { copyOf, reuse } from '../../adapters/app/client/identity.js';
-import { applyPatch, diff } from '../../adapters/app/wire/patch.js';
-import { freeze } from '../../adapters/codec/freeze.js';
+import { connect, preload } from '../../../adapters/data/app/client/connect.js';
+import { copyOf, reuse } from '../../../adapters/data/app/client/identity.js';
+import { applyPatch, diff } from '../../../adapters/data/app/wire/patch.js';
+import { freeze } from '../../../adapters/codec/freeze.js';
 import { seen } from './slow-link.js';
 import type { tracker } from './tracker.js';
 import { started } from './tracker.js';

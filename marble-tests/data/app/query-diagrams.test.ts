@@ -2,9 +2,9 @@
 import type { Observable } from 'rxjs';
 import { distinctUntilChanged, filter, map, merge, of } from 'rxjs';
 import { it } from 'vitest';
-import { paged } from '../../adapters/app/client/connect.js';
-import { whileLeader } from '../../adapters/recipes/index.js';
-import { AppCluster } from '../../adapters/testing/index.js';
+import { paged } from '../../../adapters/data/app/client/connect.js';
+import { whileLeader } from '../../../adapters/node/recipes/index.js';
+import { AppCluster } from '../../../adapters/tools/testing/index.js';
 import { startJournal } from './journal.js';
 import { ann, notes } from './notes.js';
 import { timeline } from './timeline.js';

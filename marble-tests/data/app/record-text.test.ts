@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { parseRecord, recordText } from '../../adapters/app/admin/record-text.js';
-import { plainValues } from '../../adapters/app/model/users.js';
+import { parseRecord, recordText } from '../../../adapters/data/app/admin/record-text.js';
+import { plainValues } from '../../../adapters/data/app/model/users.js';
 
 const field = fc.constantFrom('a', '', '$date', '$$date', '$bytes', '$undefined', '$x', 'toJSON');
 const { value } = fc.letrec((tie) => ({

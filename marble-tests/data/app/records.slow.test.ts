@@ -2,9 +2,9 @@
 import * as v from 'valibot';
 import { describe, expect, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
-import { defineApp, table } from '../../adapters/app/index.js';
-import type { Schema } from '../../adapters/app/model/schema.js';
-import type { Database, TableDefinitions } from '../../adapters/app/model/table.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import type { Schema } from '../../../adapters/data/app/model/schema.js';
+import type { Database, TableDefinitions } from '../../../adapters/data/app/model/table.js';
 import { SteppedCluster } from './stepped-cluster.js';
 
 function program<Tables extends TableDefinitions>(

@@ -3,12 +3,12 @@ import type { Observable } from 'rxjs';
 import { filter, map, mergeMap, Subject, switchMap, take } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { optimistic, paged, withRefusals } from '../../adapters/app/client/connect.js';
-import { openQuery } from '../../adapters/app/client/hooks/subscription.js';
-import type { ContextOf } from '../../adapters/app/index.js';
-import { defineApp, Refused, table } from '../../adapters/app/index.js';
-import type { AppClusterOptions } from '../../adapters/testing/index.js';
-import { AppCluster } from '../../adapters/testing/index.js';
+import { optimistic, paged, withRefusals } from '../../../adapters/data/app/client/connect.js';
+import { openQuery } from '../../../adapters/data/app/client/hooks/subscription.js';
+import type { ContextOf } from '../../../adapters/data/app/index.js';
+import { defineApp, Refused, table } from '../../../adapters/data/app/index.js';
+import type { AppClusterOptions } from '../../../adapters/tools/testing/index.js';
+import { AppCluster } from '../../../adapters/tools/testing/index.js';
 import { disksOf } from './journal.js';
 import { timeline } from './timeline.js';
 

@@ -1,8 +1,8 @@
 /** Refusals on real sockets. */
 import { firstValueFrom, map } from 'rxjs';
 import { expect, it, vi } from 'vitest';
-import { apiOf, pageTargetOf } from '../../adapters/app/client/api.js';
-import { preload, Refused, withRefusals } from '../../adapters/app/client/connect.js';
+import { apiOf, pageTargetOf } from '../../../adapters/data/app/client/api.js';
+import { preload, Refused, withRefusals } from '../../../adapters/data/app/client/connect.js';
 import { LinkedCluster, seen } from './slow-link.js';
 import type { tracker } from './tracker.js';
 import { app, groups, presence, started } from './tracker.js';

@@ -4,12 +4,12 @@ import inspector from 'node:inspector';
 import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import type { AppError, ContextOf } from '../../adapters/app/index.js';
-import { defineApp, table } from '../../adapters/app/index.js';
-import { startApp } from '../../adapters/app/node.js';
-import { RunLimit } from '../../adapters/app/run/run-limit.js';
-import { AppCluster } from '../../adapters/testing/app-cluster.js';
-import { freeAddresses } from '../free-addresses.js';
+import type { AppError, ContextOf } from '../../../adapters/data/app/index.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import { startApp } from '../../../adapters/data/app/node.js';
+import { RunLimit } from '../../../adapters/data/app/run/run-limit.js';
+import { AppCluster } from '../../../adapters/tools/testing/app-cluster.js';
+import { freeAddresses } from '../../free-addresses.js';
 import { newFolder } from './served.js';
 import { LinkedCluster, seen } from './slow-link.js';
 

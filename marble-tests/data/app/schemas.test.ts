@@ -4,9 +4,9 @@ import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { z as z3 } from 'zod/v3';
-import { AppError, defineApp, Refused, table } from '../../adapters/app/index.js';
-import type { Schema } from '../../adapters/app/model/schema.js';
-import { parseInput } from '../../adapters/app/model/schema.js';
+import { AppError, defineApp, Refused, table } from '../../../adapters/data/app/index.js';
+import type { Schema } from '../../../adapters/data/app/model/schema.js';
+import { parseInput } from '../../../adapters/data/app/model/schema.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 const custom = (validate: Schema['~standard']['validate']): Schema => ({

@@ -2,8 +2,8 @@
 import { firstValueFrom } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { defineApp, table } from '../../adapters/app/index.js';
-import { AppCluster } from '../../adapters/testing/index.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import { AppCluster } from '../../../adapters/tools/testing/index.js';
 
 const Post = z.object({ text: z.string(), tags: z.string().array(), words: z.string().array() });
 const tables = {

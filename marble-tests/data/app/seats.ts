@@ -1,6 +1,6 @@
 /** The app of most tests here. */
 import { z } from 'zod';
-import { defineApp, Refused, table } from '../../adapters/app/index.js';
+import { defineApp, Refused, table } from '../../../adapters/data/app/index.js';
 
 const Seat = z.object({ owner: z.string(), isPaid: z.boolean() });
 const { command, query, app } = defineApp({

@@ -2,9 +2,9 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { defineApp, table } from '../../adapters/app/index.js';
-import { requireStableOutput } from '../../adapters/app/data/second-parse.js';
-import type { Schema } from '../../adapters/app/model/schema.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import { requireStableOutput } from '../../../adapters/data/app/data/second-parse.js';
+import type { Schema } from '../../../adapters/data/app/model/schema.js';
 import { SteppedCluster } from './stepped-cluster.js';
 
 function shop(schema: Schema, migrations = {}) {

@@ -9,11 +9,11 @@ import { join } from 'node:path';
 import { first, firstValueFrom, ReplaySubject } from 'rxjs';
 import { onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
-import type { AppClient, ServerFrame } from '../../adapters/app/client/connect.js';
-import { connect } from '../../adapters/app/client/connect.js';
-import type { AppNode, AppOptions, AttachOptions } from '../../adapters/app/node.js';
-import { startApp } from '../../adapters/app/node.js';
-import { freeAddresses } from '../free-addresses.js';
+import type { AppClient, ServerFrame } from '../../../adapters/data/app/client/connect.js';
+import { connect } from '../../../adapters/data/app/client/connect.js';
+import type { AppNode, AppOptions, AttachOptions } from '../../../adapters/data/app/node.js';
+import { startApp } from '../../../adapters/data/app/node.js';
+import { freeAddresses } from '../../free-addresses.js';
 import { notes } from './notes.js';
 
 export type NotesNode = AppNode<typeof notes>;

@@ -4,11 +4,11 @@ import { Duplex } from 'node:stream';
 import type { Observable } from 'rxjs';
 import { onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
-import type { AttachOptions } from '../../adapters/app/live/attach.js';
-import { attach } from '../../adapters/app/live/attach.js';
-import { Client } from '../../adapters/app/client/client.js';
-import type { App, AppError } from '../../adapters/app/index.js';
-import type { Sessions } from '../../adapters/app/live/sessions.js';
+import type { AttachOptions } from '../../../adapters/data/app/live/attach.js';
+import { attach } from '../../../adapters/data/app/live/attach.js';
+import { Client } from '../../../adapters/data/app/client/client.js';
+import type { App, AppError } from '../../../adapters/data/app/index.js';
+import type { Sessions } from '../../../adapters/data/app/live/sessions.js';
 import { SteppedCluster } from './stepped-cluster.js';
 
 export interface Link {

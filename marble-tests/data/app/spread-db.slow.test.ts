@@ -2,10 +2,10 @@
 import { firstValueFrom } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { defineLogin } from '../../adapters/app/auth/index.js';
-import type { ContextOf } from '../../adapters/app/index.js';
-import { defineApp, table, triggerState } from '../../adapters/app/index.js';
-import { AppCluster } from '../../adapters/testing/index.js';
+import { defineLogin } from '../../../adapters/data/app/auth/index.js';
+import type { ContextOf } from '../../../adapters/data/app/index.js';
+import { defineApp, table, triggerState } from '../../../adapters/data/app/index.js';
+import { AppCluster } from '../../../adapters/tools/testing/index.js';
 
 const { app, command, query, trigger } = defineApp({
   user: z.string(),

@@ -2,10 +2,10 @@
 import { firstValueFrom } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { defineApp, Refused, table } from '../../adapters/app/index.js';
-import { startApp } from '../../adapters/app/node.js';
-import { Tally } from '../../adapters/app/run/statistics.js';
-import { freeAddresses } from '../free-addresses.js';
+import { defineApp, Refused, table } from '../../../adapters/data/app/index.js';
+import { startApp } from '../../../adapters/data/app/node.js';
+import { Tally } from '../../../adapters/data/app/run/statistics.js';
+import { freeAddresses } from '../../free-addresses.js';
 import { newFolder, patiently, PlainPage, serve } from './served.js';
 
 const { command, query, task, presence, app } = defineApp({

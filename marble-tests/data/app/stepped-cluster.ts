@@ -1,19 +1,24 @@
 /** An app in virtual time that passes in steps, so that a test can await its promises. */
 import { noop, VirtualTimeScheduler } from 'rxjs';
 import { onTestFinished } from 'vitest';
-import type { Audit } from '../../adapters/app/admin/admin.js';
-import { Admin } from '../../adapters/app/admin/admin.js';
-import type { Sessions } from '../../adapters/app/live/sessions.js';
-import type { Identity } from '../../adapters/server/index.js';
-import type { ServerFrame } from '../../adapters/app/wire/frames.js';
-import type { App, AppError, ErrorContext, ReadOnlyDatabase } from '../../adapters/app/index.js';
-import type { LocalApp } from '../../adapters/app/local.js';
-import type { Runtime } from '../../adapters/app/run/runtime.js';
-import { callerOf } from '../../adapters/app/model/users.js';
-import type { AppClusterOptions } from '../../adapters/testing/app-cluster.js';
-import { AppCluster } from '../../adapters/testing/app-cluster.js';
-import type { SteppedTime } from '../stepped-time.js';
-import { schedulerTime } from '../stepped-time.js';
+import type { Audit } from '../../../adapters/data/app/admin/admin.js';
+import { Admin } from '../../../adapters/data/app/admin/admin.js';
+import type { Sessions } from '../../../adapters/data/app/live/sessions.js';
+import type { Identity } from '../../../adapters/node/server/index.js';
+import type { ServerFrame } from '../../../adapters/data/app/wire/frames.js';
+import type {
+  App,
+  AppError,
+  ErrorContext,
+  ReadOnlyDatabase,
+} from '../../../adapters/data/app/index.js';
+import type { LocalApp } from '../../../adapters/data/app/local.js';
+import type { Runtime } from '../../../adapters/data/app/run/runtime.js';
+import { callerOf } from '../../../adapters/data/app/model/users.js';
+import type { AppClusterOptions } from '../../../adapters/tools/testing/app-cluster.js';
+import { AppCluster } from '../../../adapters/tools/testing/app-cluster.js';
+import type { SteppedTime } from '../../stepped-time.js';
+import { schedulerTime } from '../../stepped-time.js';
 
 export class SteppedCluster<A extends App> extends AppCluster<A> {
   /** What `onError` has received. */

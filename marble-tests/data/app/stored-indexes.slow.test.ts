@@ -2,16 +2,22 @@
 import * as fc from 'fast-check';
 import { beforeEach, expect, it } from 'vitest';
 import { z } from 'zod';
-import type { Catalogue } from '../../adapters/app/data/catalogue.js';
-import { perStep } from '../../adapters/app/data/index-fill.js';
-import { Indexes } from '../../adapters/app/data/indexes.js';
-import type { IndexLayout, TableLayout } from '../../adapters/app/data/layout.js';
-import { keyOfText, layoutOf, ownKeys } from '../../adapters/app/data/layout.js';
-import { plainValues } from '../../adapters/app/model/users.js';
-import { OrderedMap } from '../../adapters/store/engine/ordered-map.js';
-import { allKeys, keyOf, revisionOf, valueOf, withPrefix } from '../../adapters/store/index.js';
-import { listening } from '../../adapters/store/records.js';
-import { sortLimits } from '../../adapters/store/sorter.js';
+import type { Catalogue } from '../../../adapters/data/app/data/catalogue.js';
+import { perStep } from '../../../adapters/data/app/data/index-fill.js';
+import { Indexes } from '../../../adapters/data/app/data/indexes.js';
+import type { IndexLayout, TableLayout } from '../../../adapters/data/app/data/layout.js';
+import { keyOfText, layoutOf, ownKeys } from '../../../adapters/data/app/data/layout.js';
+import { plainValues } from '../../../adapters/data/app/model/users.js';
+import { OrderedMap } from '../../../adapters/data/store/engine/ordered-map.js';
+import {
+  allKeys,
+  keyOf,
+  revisionOf,
+  valueOf,
+  withPrefix,
+} from '../../../adapters/data/store/index.js';
+import { listening } from '../../../adapters/data/store/records.js';
+import { sortLimits } from '../../../adapters/data/store/sorter.js';
 import { upTo } from './stepped-cluster.js';
 
 type Program = Record<string, { indexes: Record<string, object>; defaults?: object }>;

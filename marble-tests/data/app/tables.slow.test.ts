@@ -2,10 +2,10 @@
 import * as fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import type { Database, ReadOnlyDatabase, Selection } from '../../adapters/app/index.js';
-import { defineApp, Refused, table } from '../../adapters/app/index.js';
+import type { Database, ReadOnlyDatabase, Selection } from '../../../adapters/data/app/index.js';
+import { defineApp, Refused, table } from '../../../adapters/data/app/index.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
-import { seed } from '../search.js';
+import { seed } from '../../search.js';
 
 const Row = z.object({
   text: z.string(),

@@ -14,7 +14,7 @@ import {
 } from 'rxjs';
 import { it } from 'vitest';
 import { z } from 'zod';
-import type { TaskContext, TaskOptions } from '../../adapters/app/index.js';
+import type { TaskContext, TaskOptions } from '../../../adapters/data/app/index.js';
 import { app, disksOf, procedures, startJournal, task } from './journal.js';
 import { timeline } from './timeline.js';
 

@@ -13,9 +13,9 @@ import { catchError, from, ignoreElements, mergeMap, of, Subject, throwError } f
 import type { RunHelpers } from 'rxjs/testing';
 import { TestScheduler } from 'rxjs/testing';
 import { expect } from 'vitest';
-import type { App, AppError } from '../../adapters/app/index.js';
-import type { AppCluster } from '../../adapters/testing/index.js';
-import { compareDiagrams } from '../../adapters/testing/diagrams.js';
+import type { App, AppError } from '../../../adapters/data/app/index.js';
+import type { AppCluster } from '../../../adapters/tools/testing/index.js';
+import { compareDiagrams } from '../../../adapters/tools/testing/diagrams.js';
 
 type Cluster = Pick<AppCluster<App>, 'cut$' | 'ids'> & {
   readonly node: (id: string) => { readonly stop: () => Promise<void> };

@@ -2,7 +2,7 @@
 import { asyncScheduler } from 'rxjs';
 import { it } from 'vitest';
 import { z } from 'zod';
-import { cron } from '../../adapters/app/index.js';
+import { cron } from '../../../adapters/data/app/index.js';
 import { app, command, disksOf, procedures, startJournal } from './journal.js';
 import { timeline } from './timeline.js';
 

@@ -2,10 +2,10 @@
 import { NEVER } from 'rxjs';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import type { App, TaskOptions } from '../../adapters/app/index.js';
-import { defineApp, table } from '../../adapters/app/index.js';
-import { TaskSlots } from '../../adapters/app/leader/task-slots.js';
-import type { AppClusterOptions } from '../../adapters/testing/app-cluster.js';
+import type { App, TaskOptions } from '../../../adapters/data/app/index.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import { TaskSlots } from '../../../adapters/data/app/leader/background/task-slots.js';
+import type { AppClusterOptions } from '../../../adapters/tools/testing/app-cluster.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 const Plan = z.tuple([z.string(), z.number(), z.number()]);

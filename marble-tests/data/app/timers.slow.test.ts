@@ -3,8 +3,8 @@ import type { ObservableInput } from 'rxjs';
 import { Subject } from 'rxjs';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import type { TaskContext, TaskOptions } from '../../adapters/app/index.js';
-import { defineApp, table } from '../../adapters/app/index.js';
+import type { TaskContext, TaskOptions } from '../../../adapters/data/app/index.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 const { command, task, app } = defineApp({

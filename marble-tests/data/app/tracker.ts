@@ -1,7 +1,7 @@
 /** An app with guards, groups, pages and presence. `runs` notes each run of a guard or body. */
 import { z } from 'zod';
-import type { ContextOf } from '../../adapters/app/index.js';
-import { defineApp, Refused, table } from '../../adapters/app/index.js';
+import type { ContextOf } from '../../../adapters/data/app/index.js';
+import { defineApp, Refused, table } from '../../../adapters/data/app/index.js';
 import { LinkedCluster } from './slow-link.js';
 
 const Card = z.object({ rank: z.number(), title: z.string() });

@@ -3,7 +3,7 @@ import type { Observable } from 'rxjs';
 import * as v from 'valibot';
 import { expect, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
-import { defineApp, table } from '../../adapters/app/index.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
 import { SteppedCluster } from './stepped-cluster.js';
 
 const Post = v.object({ by: v.string(), at: v.date(), tags: v.optional(v.array(v.string()), []) });

@@ -1,8 +1,8 @@
 /** `connect` with a function for its URL. */
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import type { ConnectionStatus, UrlFunction } from '../../adapters/app/client/connect.js';
-import { connect } from '../../adapters/app/client/connect.js';
-import { pass } from '../stepped-time.js';
+import type { ConnectionStatus, UrlFunction } from '../../../adapters/data/app/client/connect.js';
+import { connect } from '../../../adapters/data/app/client/connect.js';
+import { pass } from '../../stepped-time.js';
 
 beforeEach(() => {
   vi.useFakeTimers();

@@ -4,12 +4,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { lastValueFrom, of } from 'rxjs';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
-import { ArchiveError } from '../../adapters/archive/source.js';
-import { openStoppedFolder } from '../../adapters/archive/stopped-folder.js';
-import { writeSnapshot } from '../../adapters/codec/snapshot-store.js';
-import { byteCodec } from '../../adapters/codec/values.js';
-import { diskStore } from '../../adapters/storage/disk/disk-store.js';
-import { clusterOf } from '../../lib/cluster-config.js';
+import { ArchiveError } from '../../../adapters/data/archive/source.js';
+import { openStoppedFolder } from '../../../adapters/data/archive/stopped-folder.js';
+import { writeSnapshot } from '../../../adapters/codec/snapshot-store.js';
+import { byteCodec } from '../../../adapters/codec/values.js';
+import { diskStore } from '../../../adapters/storage/disk/disk-store.js';
+import { clusterOf } from '../../../lib/cluster-config.js';
 
 let folder: string;
 

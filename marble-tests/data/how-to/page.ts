@@ -2,10 +2,13 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
-const page = readFileSync(new URL('../../docs/guides/changing-an-app.md', import.meta.url), 'utf8');
+const page = readFileSync(
+  new URL('../../../docs/guides/changing-an-app.md', import.meta.url),
+  'utf8',
+);
 
 export function exampleFile(name: string): string {
-  return fileURLToPath(new URL(`../../examples/shop/${name}.ts`, import.meta.url));
+  return fileURLToPath(new URL(`../../../examples/shop/${name}.ts`, import.meta.url));
 }
 
 /** The source text, so that a test can replace `your-code.js`, or deploy another version. */

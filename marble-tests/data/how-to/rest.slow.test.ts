@@ -4,9 +4,9 @@ import type { ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import express from 'express';
 import { expect, it, onTestFinished } from 'vitest';
-import type { AppNode, CallOptions } from '../../adapters/app/node.js';
-import { rest } from '../../examples/shop/rest.js';
-import { shop } from '../../examples/shop/your-code.js';
+import type { AppNode, CallOptions } from '../../../adapters/data/app/node.js';
+import { rest } from '../../../examples/shop/rest.js';
+import { shop } from '../../../examples/shop/your-code.js';
 import { SteppedCluster } from '../app/stepped-cluster.js';
 
 async function served() {

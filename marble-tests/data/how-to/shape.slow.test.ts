@@ -1,6 +1,6 @@
 import { firstValueFrom } from 'rxjs';
 import { expect, it } from 'vitest';
-import { triggerState } from '../../adapters/app/index.js';
+import { triggerState } from '../../../adapters/data/app/index.js';
 import { upTo } from '../app/stepped-cluster.js';
 import { shapePrograms } from './page.js';
 import type { Program } from './shop.js';

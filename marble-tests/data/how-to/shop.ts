@@ -2,12 +2,12 @@
 import { noop } from 'rxjs';
 import { onTestFinished, vi } from 'vitest';
 import type { z } from 'zod';
-import { Admin } from '../../adapters/app/admin/admin.js';
-import { errorOf } from '../../adapters/app/wire/errors.js';
-import type { App, Procedure, TableDefinition } from '../../adapters/app/index.js';
-import type { Sessions } from '../../adapters/app/live/sessions.js';
+import { Admin } from '../../../adapters/data/app/admin/admin.js';
+import { errorOf } from '../../../adapters/data/app/wire/errors.js';
+import type { App, Procedure, TableDefinition } from '../../../adapters/data/app/index.js';
+import type { Sessions } from '../../../adapters/data/app/live/sessions.js';
 import { SteppedCluster } from '../app/stepped-cluster.js';
-import { Snippets } from '../snippets.js';
+import { Snippets } from '../../snippets.js';
 
 export type Program = App<
   z.ZodString,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { upTo } from '../app/stepped-cluster.js';
-import { sized } from '../search.js';
+import { sized } from '../../search.js';
 import { programOf } from './page.js';
 import { load, Shop } from './shop.js';
 

@@ -1,6 +1,6 @@
 /** Random commands. */
 import * as fc from 'fast-check';
-import type { Command } from '../../adapters/store/commands.js';
+import type { Command } from '../../../adapters/data/store/commands.js';
 
 /** Few keys, so that commands affect the same ones. */
 export const keys = fc.constantFrom(

@@ -1,7 +1,11 @@
 /** A transaction at a node that has not applied the upgrade of its store. */
 import { afterEach, expect, it, vi } from 'vitest';
-import { askStore } from '../../adapters/key-value/ask.js';
-import type { NodeAnswer, NodeRequest, NodeStatus } from '../../adapters/replica/protocol.js';
+import { askStore } from '../../../adapters/data/key-value/ask.js';
+import type {
+  NodeAnswer,
+  NodeRequest,
+  NodeStatus,
+} from '../../../adapters/node/replica/protocol.js';
 
 afterEach(() => void vi.useRealTimers());
 

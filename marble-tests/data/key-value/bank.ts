@@ -14,9 +14,9 @@ import {
   throwError,
   timer,
 } from 'rxjs';
-import type { KeyValueStore, Listing, Pair } from '../../adapters/key-value/client.js';
-import { RequestError } from '../../adapters/key-value/client.js';
-import type { Random } from '../../adapters/testing/simulation/faults.js';
+import type { KeyValueStore, Listing, Pair } from '../../../adapters/data/key-value/client.js';
+import { RequestError } from '../../../adapters/data/key-value/client.js';
+import type { Random } from '../../../adapters/tools/testing/simulation/faults.js';
 
 export type Store = KeyValueStore<string, string>;
 export type Hold = (condition: boolean, rule: string) => void;

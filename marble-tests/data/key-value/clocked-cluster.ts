@@ -1,16 +1,16 @@
 /** A store under fake timers, whose nodes have their own time of day. */
 import { onTestFinished, vi } from 'vitest';
-import { keyValueMachine } from '../../adapters/key-value/machine.js';
-import type { Store } from '../../adapters/store/index.js';
-import { createStore } from '../../adapters/store/index.js';
-import type { KeyValueNode } from '../../adapters/key-value/local.js';
-import { localTransport } from '../../adapters/key-value/local.js';
-import { storeMethods } from '../../adapters/key-value/methods.js';
-import { handleOf } from '../../adapters/replica/handle.js';
-import type { ReplicaNode } from '../../adapters/replica/replica-node.js';
-import type { MemoryClusterOptions } from '../../adapters/testing/memory-cluster.js';
-import { MemoryCluster } from '../../adapters/testing/memory-cluster.js';
-import { settle } from '../stepped-time.js';
+import { keyValueMachine } from '../../../adapters/data/key-value/machine.js';
+import type { Store } from '../../../adapters/data/store/index.js';
+import { createStore } from '../../../adapters/data/store/index.js';
+import type { KeyValueNode } from '../../../adapters/data/key-value/local.js';
+import { localTransport } from '../../../adapters/data/key-value/local.js';
+import { storeMethods } from '../../../adapters/data/key-value/methods.js';
+import { handleOf } from '../../../adapters/node/replica/handle.js';
+import type { ReplicaNode } from '../../../adapters/node/replica/replica-node.js';
+import type { MemoryClusterOptions } from '../../../adapters/tools/testing/memory-cluster.js';
+import { MemoryCluster } from '../../../adapters/tools/testing/memory-cluster.js';
+import { settle } from '../../stepped-time.js';
 
 export interface Node extends KeyValueNode<string, string> {
   readonly requests: ReplicaNode;

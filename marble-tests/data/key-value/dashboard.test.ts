@@ -1,7 +1,7 @@
 /** The dashboard gets a stored value as it is. */
 import { expect, it } from 'vitest';
-import { answerPage } from '../../adapters/key-value/dashboard.js';
-import { anonymous } from '../../adapters/rpc/identity.js';
+import { answerPage } from '../../../adapters/data/key-value/dashboard.js';
+import { anonymous } from '../../../adapters/node/rpc/identity.js';
 
 it.each<readonly [title: string, stored: string | number[], shown: string]>([
   ['white space', ' a  b\r\n\tc\n', ' a  b\r\n\tc\n'],

@@ -1,9 +1,9 @@
 /** The store in virtual time. */
 import { catchError, concat, filter, ignoreElements, map, of, switchMap } from 'rxjs';
 import { it } from 'vitest';
-import type { KeyValueStore } from '../../adapters/key-value/client.js';
-import { KeyValueCluster } from '../../adapters/testing/key-value-cluster.js';
-import { marbles } from '../marbles.js';
+import type { KeyValueStore } from '../../../adapters/data/key-value/client.js';
+import { KeyValueCluster } from '../../../adapters/tools/testing/key-value-cluster.js';
+import { marbles } from '../../marbles.js';
 
 const values$ = (store: KeyValueStore<string, string>, after?: number) =>
   store.watch$({ all: true }, after === undefined ? { from: 1 } : { after }).pipe(

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { first, firstValueFrom, lastValueFrom, switchMap, toArray } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
-import { keyValueClient, NotApplied } from '../../adapters/key-value/client.js';
-import { keyValueNode } from '../../adapters/key-value/embedded.js';
-import { freeAddresses } from '../free-addresses.js';
+import { keyValueClient, NotApplied } from '../../../adapters/data/key-value/client.js';
+import { keyValueNode } from '../../../adapters/data/key-value/embedded.js';
+import { freeAddresses } from '../../free-addresses.js';
 
 it('keeps revisions and deadlines through a restart, and leaves nothing running', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'rxraft-'));

@@ -2,8 +2,8 @@
 import type { Observable } from 'rxjs';
 import { delay, firstValueFrom } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { NotApplied, StateFull } from '../../adapters/key-value/client.js';
-import { fakeTime, pass, settle } from '../stepped-time.js';
+import { NotApplied, StateFull } from '../../../adapters/data/key-value/client.js';
+import { fakeTime, pass, settle } from '../../stepped-time.js';
 import type { Node } from './clocked-cluster.js';
 import { checksumOf, ClockedCluster } from './clocked-cluster.js';
 

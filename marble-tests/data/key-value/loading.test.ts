@@ -1,15 +1,15 @@
 /** A key-value node has no state while it loads a snapshot. */
 import { ignoreElements, NEVER, pipe, tap } from 'rxjs';
 import { expect, it, vi } from 'vitest';
-import { clock } from '../../adapters/clock/index.js';
-import { inlineSnapshots, writeSnapshot } from '../../adapters/codec/snapshot-store.js';
-import { keyValueMachine } from '../../adapters/key-value/machine.js';
-import { Store } from '../../adapters/store/store.js';
-import { encodeValue } from '../../adapters/key-value/protocol.js';
-import { ReplicaNode } from '../../adapters/replica/replica-node.js';
-import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
-import { SavedState } from '../../adapters/replica/state/snapshots.js';
-import { clusterOf, emptyEntries } from '../../lib/index.js';
+import { clock } from '../../../adapters/clock/index.js';
+import { inlineSnapshots, writeSnapshot } from '../../../adapters/codec/snapshot-store.js';
+import { keyValueMachine } from '../../../adapters/data/key-value/machine.js';
+import { Store } from '../../../adapters/data/store/store.js';
+import { encodeValue } from '../../../adapters/data/key-value/protocol.js';
+import { ReplicaNode } from '../../../adapters/node/replica/replica-node.js';
+import { ReplicatedState } from '../../../adapters/node/replica/state/replicated-state.js';
+import { SavedState } from '../../../adapters/node/replica/state/snapshots.js';
+import { clusterOf, emptyEntries } from '../../../lib/index.js';
 
 const [key, value] = [Uint8Array.of(1), Uint8Array.of(2)];
 

@@ -1,9 +1,9 @@
 /** Watches on a node of the same process. */
 import { concat, concatMap, ignoreElements, lastValueFrom, range } from 'rxjs';
 import { expect, it } from 'vitest';
-import { KeyValueCluster } from '../../adapters/testing/key-value-cluster.js';
-import { marbles } from '../marbles.js';
-import { pass, settle } from '../stepped-time.js';
+import { KeyValueCluster } from '../../../adapters/tools/testing/key-value-cluster.js';
+import { marbles } from '../../marbles.js';
+import { pass, settle } from '../../stepped-time.js';
 import { ClockedCluster } from './clocked-cluster.js';
 
 it.each(['a', 'b'])('on %s has a put that follows it before the first election', async (id) => {

@@ -8,12 +8,12 @@ import type {
   PutOptions,
   TransactionOperation,
   WatchEvent,
-} from '../../adapters/key-value/client.js';
-import { LeaseEnded } from '../../adapters/key-value/client.js';
-import { randomOf } from '../../adapters/testing/storage-model.js';
-import { pass, settle } from '../stepped-time.js';
+} from '../../../adapters/data/key-value/client.js';
+import { LeaseEnded } from '../../../adapters/data/key-value/client.js';
+import { randomOf } from '../../../adapters/tools/testing/storage-model.js';
+import { pass, settle } from '../../stepped-time.js';
 import { checksumOf, ClockedCluster } from './clocked-cluster.js';
-import { inCampaign, seed } from '../search.js';
+import { inCampaign, seed } from '../../search.js';
 
 type Step = TransactionOperation<string, string>;
 type Row = Entry<string, string>;

@@ -2,10 +2,10 @@
 import { syncBuiltinESMExports } from 'node:module';
 import v8 from 'node:v8';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { keyValueNode } from '../../adapters/key-value/embedded.js';
-import { storeSettingsOf } from '../../adapters/key-value/host.js';
+import { keyValueNode } from '../../../adapters/data/key-value/embedded.js';
+import { storeSettingsOf } from '../../../adapters/data/key-value/host.js';
 import { newFolder, startOne } from '../app/served.js';
-import { freeAddresses } from '../free-addresses.js';
+import { freeAddresses } from '../../free-addresses.js';
 
 // The limit that V8 chooses in containers of up to 512 MiB.
 const smallHeap = { ...v8.getHeapStatistics(), heap_size_limit: 259 << 20 };

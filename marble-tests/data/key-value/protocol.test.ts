@@ -2,24 +2,28 @@
 import * as fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
-import { byteCodec, DecodeError } from '../../adapters/codec/values.js';
-import type { RpcRequest } from '../../adapters/rpc/protocol.js';
-import * as rpc from '../../adapters/rpc/protocol.js';
-import type { Request, StoreAnswer, WatchAnswer } from '../../adapters/key-value/protocol.js';
+import { byteCodec, DecodeError } from '../../../adapters/codec/values.js';
+import type { RpcRequest } from '../../../adapters/node/rpc/protocol.js';
+import * as rpc from '../../../adapters/node/rpc/protocol.js';
+import type {
+  Request,
+  StoreAnswer,
+  WatchAnswer,
+} from '../../../adapters/data/key-value/protocol.js';
 import {
   toNodeRequest,
   toStoreAnswer,
   toStoreRequest,
   validateRequest,
-} from '../../adapters/key-value/protocol.js';
-import type { NodeAnswer, NodeRequest } from '../../adapters/replica/protocol.js';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import type { Answer } from '../rpc/answers.js';
-import { resultOf, valueReply, watchReply } from '../rpc/answers.js';
-import { maxKeyBytes, maxValueBytes, results } from '../../adapters/store/commands.js';
-import { messageCodec } from '../../adapters/codec/messages.js';
-import { emptyEntries } from '../../lib/entries.js';
-import type { Message } from '../../lib/message.js';
+} from '../../../adapters/data/key-value/protocol.js';
+import type { NodeAnswer, NodeRequest } from '../../../adapters/node/replica/protocol.js';
+import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
+import type { Answer } from '../../node/rpc/answers.js';
+import { resultOf, valueReply, watchReply } from '../../node/rpc/answers.js';
+import { maxKeyBytes, maxValueBytes, results } from '../../../adapters/data/store/commands.js';
+import { messageCodec } from '../../../adapters/codec/messages.js';
+import { emptyEntries } from '../../../lib/entries.js';
+import type { Message } from '../../../lib/message.js';
 import { commands, keys, values } from './arbitraries.js';
 
 const protocol = nodeProtocol();

@@ -1,10 +1,10 @@
 /** The rights and the audit lines of transactions. */
 import { expect, it } from 'vitest';
-import { textCodec } from '../../adapters/codec/values.js';
-import type { TransactionRequest } from '../../adapters/key-value/client.js';
-import { toNodeRequest } from '../../adapters/key-value/protocol.js';
-import { auditLabels, refuseKeys } from '../../adapters/key-value/rights.js';
-import { TypedTransactions } from '../../adapters/key-value/typed-transactions.js';
+import { textCodec } from '../../../adapters/codec/values.js';
+import type { TransactionRequest } from '../../../adapters/data/key-value/client.js';
+import { toNodeRequest } from '../../../adapters/data/key-value/protocol.js';
+import { auditLabels, refuseKeys } from '../../../adapters/data/key-value/rights.js';
+import { TypedTransactions } from '../../../adapters/data/key-value/typed-transactions.js';
 
 type Request = TransactionRequest<string, string>;
 

@@ -1,12 +1,12 @@
 /** Watches of keys: the changes from an index on, or the current values if those are gone. */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { encodeCommand } from '../../adapters/store/commands.js';
-import type { WatchAnswer } from '../../adapters/key-value/protocol.js';
-import { OrderedMap } from '../../adapters/store/engine/ordered-map.js';
-import { watchKeys } from '../../adapters/key-value/watch.js';
-import { RecentCommands } from '../../adapters/replica/recent-commands.js';
-import { FrozenRange } from '../../adapters/store/frozen-range.js';
-import { onlyKey } from '../../adapters/store/keys.js';
+import { encodeCommand } from '../../../adapters/data/store/commands.js';
+import type { WatchAnswer } from '../../../adapters/data/key-value/protocol.js';
+import { OrderedMap } from '../../../adapters/data/store/engine/ordered-map.js';
+import { watchKeys } from '../../../adapters/data/key-value/watch.js';
+import { RecentCommands } from '../../../adapters/node/replica/recent-commands.js';
+import { FrozenRange } from '../../../adapters/data/store/frozen-range.js';
+import { onlyKey } from '../../../adapters/data/store/keys.js';
 
 const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
 

@@ -1,11 +1,11 @@
 /** The log has the leader's time for each write, so that an archive can be read at a time. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { describeWrite } from '../../adapters/key-value/reads.js';
-import { sizeOfItem, unpackBatch } from '../../adapters/replica/requests/command-log.js';
-import { encodeCommand } from '../../adapters/store/commands.js';
-import { isTransaction, timeOf } from '../../adapters/store/transactions/encoding.js';
-import type { KeyValueClusterOptions } from '../../adapters/testing/key-value-cluster.js';
-import { KeyValueCluster } from '../../adapters/testing/key-value-cluster.js';
+import { describeWrite } from '../../../adapters/data/key-value/reads.js';
+import { sizeOfItem, unpackBatch } from '../../../adapters/node/replica/requests/command-log.js';
+import { encodeCommand } from '../../../adapters/data/store/commands.js';
+import { isTransaction, timeOf } from '../../../adapters/data/store/transactions/encoding.js';
+import type { KeyValueClusterOptions } from '../../../adapters/tools/testing/key-value-cluster.js';
+import { KeyValueCluster } from '../../../adapters/tools/testing/key-value-cluster.js';
 
 /** A store of one node, at second 10. */
 async function started(options: KeyValueClusterOptions<string, string> = {}) {

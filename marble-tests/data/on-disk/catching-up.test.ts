@@ -1,12 +1,12 @@
 /** A member on disk gets the log after a short absence, and a fresh snapshot if it has no data. */
 import { rmSync } from 'node:fs';
 import { afterEach, expect, it } from 'vitest';
-import type { KeyValueNode } from '../../adapters/key-value/embedded.js';
-import { keyValueNode } from '../../adapters/key-value/embedded.js';
-import { askNode } from '../../adapters/server/ask-node.js';
-import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
-import { freeAddresses } from '../free-addresses.js';
-import { inCampaign } from '../search.js';
+import type { KeyValueNode } from '../../../adapters/data/key-value/embedded.js';
+import { keyValueNode } from '../../../adapters/data/key-value/embedded.js';
+import { askNode } from '../../../adapters/node/server/ask-node.js';
+import { cleanUp, temporaryFolder } from '../../clusters/processes/cluster.js';
+import { freeAddresses } from '../../free-addresses.js';
+import { inCampaign } from '../../search.js';
 
 type Row = [title: string, dataMb: number, missedMb: number, disk: 'empty' | 'intact'];
 

@@ -4,17 +4,17 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { defineApp, table } from '../../adapters/app/index.js';
-import { startApp } from '../../adapters/app/node.js';
-import { createDatabase, requireNewDatabase } from '../../adapters/cli/sqlite/database.js';
-import { Tables } from '../../adapters/cli/sqlite/tables.js';
-import { jsonBytes } from '../../adapters/key-value/json-bytes.js';
-import { keyValueNode } from '../../adapters/key-value/embedded.js';
-import { cleanUp, Run, temporaryFolder } from '../cluster/cluster.js';
-import { freeAddresses } from '../free-addresses.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import { startApp } from '../../../adapters/data/app/node.js';
+import { createDatabase, requireNewDatabase } from '../../../adapters/tools/cli/sqlite/database.js';
+import { Tables } from '../../../adapters/tools/cli/sqlite/tables.js';
+import { jsonBytes } from '../../../adapters/data/key-value/json-bytes.js';
+import { keyValueNode } from '../../../adapters/data/key-value/embedded.js';
+import { cleanUp, Run, temporaryFolder } from '../../clusters/processes/cluster.js';
+import { freeAddresses } from '../../free-addresses.js';
 
 const page = readFileSync(
-  new URL('../../docs/guides/operating-an-app.md', import.meta.url),
+  new URL('../../../docs/guides/operating-an-app.md', import.meta.url),
   'utf8',
 );
 const [, commands = '', question = ''] =

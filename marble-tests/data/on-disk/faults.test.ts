@@ -10,16 +10,16 @@ import {
 import { join } from 'node:path';
 import { filter, firstValueFrom, mergeMap, takeWhile, toArray } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { NodeRequest } from '../../adapters/replica/protocol.js';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import { connect } from '../../adapters/rpc/node-connection.js';
-import { encodeCommand } from '../../adapters/store/commands.js';
-import { randomOf } from '../../adapters/testing/storage-model.js';
-import { cleanUp, Run, temporaryFolder } from '../cluster/cluster.js';
-import { freeAddresses } from '../free-addresses.js';
+import type { NodeRequest } from '../../../adapters/node/replica/protocol.js';
+import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
+import { connect } from '../../../adapters/node/rpc/node-connection.js';
+import { encodeCommand } from '../../../adapters/data/store/commands.js';
+import { randomOf } from '../../../adapters/tools/testing/storage-model.js';
+import { cleanUp, Run, temporaryFolder } from '../../clusters/processes/cluster.js';
+import { freeAddresses } from '../../free-addresses.js';
 import type { Copy } from './store-process.js';
 import { StoreProcess } from './store-process.js';
-import { inCampaign, seed } from '../search.js';
+import { inCampaign, seed } from '../../search.js';
 
 afterEach(cleanUp);
 

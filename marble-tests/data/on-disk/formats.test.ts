@@ -3,18 +3,18 @@
  * `on-disk.json` in `formats/`, with the same rules as its `recorded.json`.
  */
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { FileStore } from '../../adapters/store/disk/file-store.js';
-import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
-import { club } from '../formats/club.js';
-import type { Data } from '../formats/records.js';
+import { FileStore } from '../../../adapters/data/store/disk/file-store.js';
+import { cleanUp, temporaryFolder } from '../../clusters/processes/cluster.js';
+import { club } from '../../formats/club.js';
+import type { Data } from '../../formats/records.js';
 import {
   checkBackup,
   checkFolder,
   recordData,
   Records,
   releasesWithout,
-} from '../formats/records.js';
-import { app, type Sample, store } from '../formats/samples.js';
+} from '../../formats/records.js';
+import { app, type Sample, store } from '../../formats/samples.js';
 
 const samples = { store, app, club };
 const records = new Records<Record<keyof typeof samples, Data>>('on-disk.json');

@@ -1,9 +1,9 @@
 import { afterEach, expect, it } from 'vitest';
 import { z } from 'zod';
-import { defineApp, table } from '../../adapters/app/index.js';
-import { startApp } from '../../adapters/app/node.js';
-import { cleanUp, temporaryFolder } from '../cluster/cluster.js';
-import { freeAddresses } from '../free-addresses.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import { startApp } from '../../../adapters/data/app/node.js';
+import { cleanUp, temporaryFolder } from '../../clusters/processes/cluster.js';
+import { freeAddresses } from '../../free-addresses.js';
 
 afterEach(cleanUp);
 

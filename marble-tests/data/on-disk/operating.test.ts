@@ -4,12 +4,18 @@ import files from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import type { KeyValueNode, StoreNodeOptions } from '../../adapters/key-value/embedded.js';
-import { keyValueNode } from '../../adapters/key-value/embedded.js';
-import { askNode, askStatus } from '../../adapters/server/ask-node.js';
-import { isRecordsFile, recordsFileName } from '../../adapters/storage/disk/records-file.js';
-import { cleanUp, Run, stopAll, temporaryFolder, untilReady } from '../cluster/cluster.js';
-import { freeAddresses } from '../free-addresses.js';
+import type { KeyValueNode, StoreNodeOptions } from '../../../adapters/data/key-value/embedded.js';
+import { keyValueNode } from '../../../adapters/data/key-value/embedded.js';
+import { askNode, askStatus } from '../../../adapters/node/server/ask-node.js';
+import { isRecordsFile, recordsFileName } from '../../../adapters/storage/disk/records-file.js';
+import {
+  cleanUp,
+  Run,
+  stopAll,
+  temporaryFolder,
+  untilReady,
+} from '../../clusters/processes/cluster.js';
+import { freeAddresses } from '../../free-addresses.js';
 
 const timeoutMs = 60_000;
 const value = 'x'.repeat(100_000);

@@ -1,10 +1,10 @@
 /** A replay moves its state from memory into a file when that grows. */
 import { expect, it, onTestFinished } from 'vitest';
-import { readVersions, verifySource, withPast } from '../../adapters/archive/index.js';
-import { replayLimits } from '../../adapters/archive/replay.js';
-import { keyValueNode } from '../../adapters/key-value/embedded.js';
+import { readVersions, verifySource, withPast } from '../../../adapters/data/archive/index.js';
+import { replayLimits } from '../../../adapters/data/archive/replay.js';
+import { keyValueNode } from '../../../adapters/data/key-value/embedded.js';
 import { newFolder } from '../app/served.js';
-import { freeAddresses } from '../free-addresses.js';
+import { freeAddresses } from '../../free-addresses.js';
 
 it('reads the same, whether it moves never, in the middle or at the start', async () => {
   const [a = ''] = await freeAddresses(1);

@@ -2,9 +2,9 @@
 import { mkdirSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { freeAddresses } from '../free-addresses.js';
-import { Snippets } from '../snippets.js';
-import { cleanUp, Run, temporaryFolder } from '../cluster/cluster.js';
+import { freeAddresses } from '../../free-addresses.js';
+import { Snippets } from '../../snippets.js';
+import { cleanUp, Run, temporaryFolder } from '../../clusters/processes/cluster.js';
 
 const page = new Snippets('docs/guides/production.md', 'production-start');
 

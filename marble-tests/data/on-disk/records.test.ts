@@ -2,8 +2,8 @@ import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { recordsFileName } from '../../adapters/storage/disk/records-file.js';
-import { sqliteFile } from '../../adapters/storage/disk/sqlite-file.js';
+import { recordsFileName } from '../../../adapters/storage/disk/records-file.js';
+import { sqliteFile } from '../../../adapters/storage/disk/sqlite-file.js';
 import { fill, name, recordsAcceptance } from '../store/records-acceptance.js';
 import { recordsIn, withSmallCache } from '../store/records-in-file.js';
 

@@ -3,11 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { firstValueFrom } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { defineApp, table } from '../../adapters/app/index.js';
-import { startApp } from '../../adapters/app/node.js';
-import { Store } from '../../adapters/store/index.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import { startApp } from '../../../adapters/data/app/node.js';
+import { Store } from '../../../adapters/data/store/index.js';
 import { newFolder } from '../app/served.js';
-import { freeAddresses } from '../free-addresses.js';
+import { freeAddresses } from '../../free-addresses.js';
 
 const { command, app } = defineApp({ user: z.string(), tables: { prices: table(z.number()) } });
 const shop = app({ set: command.internal(z.number(), ({ db }, n) => db.prices.set('tea', n)) });

@@ -3,10 +3,10 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
-import type { KeyValueStore } from '../../adapters/key-value/client.js';
-import { keyValueClient } from '../../adapters/key-value/client.js';
-import type { NodeOptions } from '../cluster/nodes.js';
-import { NodeProcess } from '../cluster/nodes.js';
+import type { KeyValueStore } from '../../../adapters/data/key-value/client.js';
+import { keyValueClient } from '../../../adapters/data/key-value/client.js';
+import type { NodeOptions } from '../../clusters/processes/nodes.js';
+import { NodeProcess } from '../../clusters/processes/nodes.js';
 
 /** The bytes of the file and of its write-ahead log, by their suffixes. */
 export type Copy = Readonly<Partial<Record<'' | '-wal', Buffer>>>;

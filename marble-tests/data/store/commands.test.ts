@@ -1,8 +1,8 @@
 /** The encoding of key-value commands, and their limits. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { DecodeError } from '../../adapters/codec/values.js';
-import type { Command } from '../../adapters/store/commands.js';
+import { DecodeError } from '../../../adapters/codec/values.js';
+import type { Command } from '../../../adapters/data/store/commands.js';
 import {
   decodeCommand,
   encodeCommand,
@@ -10,8 +10,8 @@ import {
   maxValueBytes,
   validateCommand,
   validateEncoded,
-} from '../../adapters/store/commands.js';
-import { defaultMaxCommandBytes as maxCommandBytes } from '../../adapters/rpc/admission.js';
+} from '../../../adapters/data/store/commands.js';
+import { defaultMaxCommandBytes as maxCommandBytes } from '../../../adapters/node/rpc/admission.js';
 import { commands } from '../key-value/arbitraries.js';
 
 const runs = { numRuns: 300 };

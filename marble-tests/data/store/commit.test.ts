@@ -1,14 +1,14 @@
 /** The one stream of commits, and what follows it. */
 import { expect, it } from 'vitest';
-import { encodeCommand } from '../../adapters/store/commands.js';
-import type { Commit } from '../../adapters/store/commit.js';
-import { decodeCommit } from '../../adapters/store/commit.js';
-import { allKeys, toBytes, toKey } from '../../adapters/store/keys.js';
-import { keyOf, noValue, valueOf } from '../../adapters/store/record.js';
-import type { Derivation, StoreOptions } from '../../adapters/store/store.js';
-import { Store } from '../../adapters/store/store.js';
-import { encodeTransaction } from '../../adapters/store/transactions/encoding.js';
-import type { Operation } from '../../adapters/store/transactions/transaction.js';
+import { encodeCommand } from '../../../adapters/data/store/commands.js';
+import type { Commit } from '../../../adapters/data/store/commit.js';
+import { decodeCommit } from '../../../adapters/data/store/commit.js';
+import { allKeys, toBytes, toKey } from '../../../adapters/data/store/keys.js';
+import { keyOf, noValue, valueOf } from '../../../adapters/data/store/record.js';
+import type { Derivation, StoreOptions } from '../../../adapters/data/store/store.js';
+import { Store } from '../../../adapters/data/store/store.js';
+import { encodeTransaction } from '../../../adapters/data/store/transactions/encoding.js';
+import type { Operation } from '../../../adapters/data/store/transactions/transaction.js';
 
 const put = (key: string, value: string, lease = 0): Operation => ({
   type: 'put',

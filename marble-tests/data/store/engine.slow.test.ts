@@ -1,13 +1,13 @@
 /** The ordered map and its snapshots, against copies of a Map. */
 import { describe, expect, it } from 'vitest';
-import { DecodeError } from '../../adapters/codec/values.js';
-import type { Keyspace } from '../../adapters/store/engine/keyspace.js';
-import { FrozenRange } from '../../adapters/store/frozen-range.js';
-import { allKeys } from '../../adapters/store/keys.js';
-import { OrderedMap } from '../../adapters/store/engine/ordered-map.js';
-import { readPiece, snapshotPieces } from '../../adapters/store/engine/snapshot-pieces.js';
-import { Store } from '../../adapters/store/store.js';
-import { memoryInUse } from '../memory.js';
+import { DecodeError } from '../../../adapters/codec/values.js';
+import type { Keyspace } from '../../../adapters/data/store/engine/keyspace.js';
+import { FrozenRange } from '../../../adapters/data/store/frozen-range.js';
+import { allKeys } from '../../../adapters/data/store/keys.js';
+import { OrderedMap } from '../../../adapters/data/store/engine/ordered-map.js';
+import { readPiece, snapshotPieces } from '../../../adapters/data/store/engine/snapshot-pieces.js';
+import { Store } from '../../../adapters/data/store/store.js';
+import { memoryInUse } from '../../memory.js';
 import { fields, fill, mebibyte, name, recordsAcceptance, shown } from './records-acceptance.js';
 
 describe('the map', () => {

@@ -1,13 +1,13 @@
 /** Deadlines and leases under faults. */
 import { asyncScheduler, catchError, map, NEVER, of, throwError, timer } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { observablePromise } from '../../adapters/clock/virtual-time.js';
-import { LeaseEnded, NotApplied } from '../../adapters/errors.js';
-import { holdLease } from '../../adapters/key-value/lease.js';
-import { KeyValueCluster } from '../../adapters/testing/key-value-cluster.js';
-import { marbles } from '../marbles.js';
+import { observablePromise } from '../../../adapters/clock/virtual-time.js';
+import { LeaseEnded, NotApplied } from '../../../adapters/errors.js';
+import { holdLease } from '../../../adapters/data/key-value/lease.js';
+import { KeyValueCluster } from '../../../adapters/tools/testing/key-value-cluster.js';
+import { marbles } from '../../marbles.js';
 import { ClockedCluster } from '../key-value/clocked-cluster.js';
-import { pass, settle } from '../stepped-time.js';
+import { pass, settle } from '../../stepped-time.js';
 
 describe('a key expires', () => {
   it('on time although the leader changes each second', async () => {

@@ -1,22 +1,22 @@
 /** In virtual time, the disk needs 1 ms for a request, however many pages that has. */
 import { assert, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { AppState } from '../../adapters/app/data/app-state.js';
-import { Table } from '../../adapters/app/data/database.js';
-import { Reader } from '../../adapters/app/data/reader.js';
-import type { Selected } from '../../adapters/app/data/selection.js';
-import { defineApp, table } from '../../adapters/app/index.js';
-import { plainValues } from '../../adapters/app/model/users.js';
-import { checksumOf } from '../../adapters/codec/checksum.js';
-import { FileFault } from '../../adapters/replica/index.js';
-import type { OpenPageFile } from '../../adapters/storage/page-file.js';
-import { FileStore } from '../../adapters/store/disk/file-store.js';
-import { pageLimits } from '../../adapters/store/disk/pages.js';
-import { keysOfPiece } from '../../adapters/store/engine/snapshot-pieces.js';
-import { allKeys, Store } from '../../adapters/store/index.js';
-import { encodeTransaction } from '../../adapters/store/transactions/encoding.js';
-import { Execution } from '../../adapters/store/transactions/execution.js';
-import type { Transaction } from '../../adapters/store/transactions/transaction.js';
+import { AppState } from '../../../adapters/data/app/data/app-state.js';
+import { Table } from '../../../adapters/data/app/data/database.js';
+import { Reader } from '../../../adapters/data/app/data/reader.js';
+import type { Selected } from '../../../adapters/data/app/data/selection.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import { plainValues } from '../../../adapters/data/app/model/users.js';
+import { checksumOf } from '../../../adapters/codec/checksum.js';
+import { FileFault } from '../../../adapters/node/replica/index.js';
+import type { OpenPageFile } from '../../../adapters/storage/page-file.js';
+import { FileStore } from '../../../adapters/data/store/disk/file-store.js';
+import { pageLimits } from '../../../adapters/data/store/disk/pages.js';
+import { keysOfPiece } from '../../../adapters/data/store/engine/snapshot-pieces.js';
+import { allKeys, Store } from '../../../adapters/data/store/index.js';
+import { encodeTransaction } from '../../../adapters/data/store/transactions/encoding.js';
+import { Execution } from '../../../adapters/data/store/transactions/execution.js';
+import type { Transaction } from '../../../adapters/data/store/transactions/transaction.js';
 import { MemoryFile } from './memory-file.js';
 import { name } from './records-acceptance.js';
 

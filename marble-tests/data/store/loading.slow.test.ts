@@ -2,12 +2,12 @@
 import { createHash } from 'node:crypto';
 import { assert, beforeEach, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { AppState } from '../../adapters/app/data/app-state.js';
-import { defineApp, table } from '../../adapters/app/index.js';
-import { plainValues } from '../../adapters/app/model/users.js';
-import { FileStore } from '../../adapters/store/disk/file-store.js';
-import { pageLimits } from '../../adapters/store/disk/pages.js';
-import { encodeCommand, Store, toBytes } from '../../adapters/store/index.js';
+import { AppState } from '../../../adapters/data/app/data/app-state.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import { plainValues } from '../../../adapters/data/app/model/users.js';
+import { FileStore } from '../../../adapters/data/store/disk/file-store.js';
+import { pageLimits } from '../../../adapters/data/store/disk/pages.js';
+import { encodeCommand, Store, toBytes } from '../../../adapters/data/store/index.js';
 import { MemoryFile } from './memory-file.js';
 import { withSmallCache } from './records-in-file.js';
 

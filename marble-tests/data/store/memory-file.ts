@@ -1,4 +1,4 @@
-import type { OpenPageFile, PageFile } from '../../adapters/storage/page-file.js';
+import type { OpenPageFile, PageFile } from '../../../adapters/storage/page-file.js';
 
 /** A file of pages in memory. Tests may change its `pages`. A write takes effect at once. */
 export class MemoryFile {

@@ -1,11 +1,11 @@
 /** Requests that arrive after a deadline, but before the leader has logged the expiry. */
 import { delay } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { askStore } from '../../adapters/key-value/ask.js';
-import type { Operation } from '../../adapters/store/transactions/transaction.js';
+import { askStore } from '../../../adapters/data/key-value/ask.js';
+import type { Operation } from '../../../adapters/data/store/transactions/transaction.js';
 import type { Node } from '../key-value/clocked-cluster.js';
 import { checksumOf, ClockedCluster } from '../key-value/clocked-cluster.js';
-import { pass, settle } from '../stepped-time.js';
+import { pass, settle } from '../../stepped-time.js';
 
 const lease = { id: 7 };
 const renewal = { type: 'renew', lease: lease.id } as const;

@@ -1,9 +1,9 @@
 import { beforeEach, expect, it, vi } from 'vitest';
-import { FileFault } from '../../adapters/replica/index.js';
-import { allKeys } from '../../adapters/store/keys.js';
-import { revisionOf } from '../../adapters/store/record.js';
-import type { Frozen } from '../../adapters/store/records.js';
-import { randomOf } from '../../adapters/testing/storage-model.js';
+import { FileFault } from '../../../adapters/node/replica/index.js';
+import { allKeys } from '../../../adapters/data/store/keys.js';
+import { revisionOf } from '../../../adapters/data/store/record.js';
+import type { Frozen } from '../../../adapters/data/store/records.js';
+import { randomOf } from '../../../adapters/tools/testing/storage-model.js';
 import { MemoryFile } from './memory-file.js';
 import { fields, fill, name, recordsAcceptance, shown } from './records-acceptance.js';
 import { recordsIn, withSmallCache } from './records-in-file.js';

@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { PageFile } from '../../adapters/storage/page-file.js';
-import type { Link } from '../../adapters/store/disk/block.js';
-import { Block, blockBytes, linkItem } from '../../adapters/store/disk/block.js';
-import { headId, pageLimits, Pages } from '../../adapters/store/disk/pages.js';
+import type { PageFile } from '../../../adapters/storage/page-file.js';
+import type { Link } from '../../../adapters/data/store/disk/block.js';
+import { Block, blockBytes, linkItem } from '../../../adapters/data/store/disk/block.js';
+import { headId, pageLimits, Pages } from '../../../adapters/data/store/disk/pages.js';
 import { MemoryFile } from './memory-file.js';
 import { withSmallCache } from './records-in-file.js';
 

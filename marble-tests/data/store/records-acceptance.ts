@@ -1,17 +1,17 @@
 /** The contract `Records` as tests, for each implementation. */
 import { expect, it } from 'vitest';
-import { OrderedMap } from '../../adapters/store/engine/ordered-map.js';
-import { FrozenRange } from '../../adapters/store/frozen-range.js';
-import type { Range } from '../../adapters/store/keys.js';
-import { allKeys, withPrefix } from '../../adapters/store/keys.js';
-import type { Overlay } from '../../adapters/store/overlay.js';
-import { scanWith } from '../../adapters/store/overlay.js';
-import type { Fields } from '../../adapters/store/record.js';
-import { fieldsOf, keyOf, toRecord } from '../../adapters/store/record.js';
-import { newTree } from '../../adapters/store/engine/tree.js';
-import type { Records } from '../../adapters/store/records.js';
-import { bytesPerKey } from '../../adapters/store/records.js';
-import { randomOf } from '../../adapters/testing/storage-model.js';
+import { OrderedMap } from '../../../adapters/data/store/engine/ordered-map.js';
+import { FrozenRange } from '../../../adapters/data/store/frozen-range.js';
+import type { Range } from '../../../adapters/data/store/keys.js';
+import { allKeys, withPrefix } from '../../../adapters/data/store/keys.js';
+import type { Overlay } from '../../../adapters/data/store/overlay.js';
+import { scanWith } from '../../../adapters/data/store/overlay.js';
+import type { Fields } from '../../../adapters/data/store/record.js';
+import { fieldsOf, keyOf, toRecord } from '../../../adapters/data/store/record.js';
+import { newTree } from '../../../adapters/data/store/engine/tree.js';
+import type { Records } from '../../../adapters/data/store/records.js';
+import { bytesPerKey } from '../../../adapters/data/store/records.js';
+import { randomOf } from '../../../adapters/tools/testing/storage-model.js';
 
 export const mebibyte = 1 << 20;
 export const name = (number: number): string => `${number}`.padStart(6, '0');

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach } from 'vitest';
-import type { PageFile } from '../../adapters/storage/page-file.js';
-import { PagedRecords } from '../../adapters/store/disk/paged-records.js';
-import { pageLimits, Pages } from '../../adapters/store/disk/pages.js';
+import type { PageFile } from '../../../adapters/storage/page-file.js';
+import { PagedRecords } from '../../../adapters/data/store/disk/paged-records.js';
+import { pageLimits, Pages } from '../../../adapters/data/store/disk/pages.js';
 
 /** Makes the tests of a file or a `describe` read most pages from the file. */
 export function withSmallCache() {

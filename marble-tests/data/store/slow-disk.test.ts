@@ -1,12 +1,18 @@
 /** In virtual time, each read of a page takes 10 ms. A step of 400 ms would cause an election. */
 import { assert, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { AppState } from '../../adapters/app/data/app-state.js';
-import { Reader } from '../../adapters/app/data/reader.js';
-import { defineApp, table } from '../../adapters/app/index.js';
-import { plainValues } from '../../adapters/app/model/users.js';
-import { FileStore } from '../../adapters/store/disk/file-store.js';
-import { allKeys, FrozenRange, keyAfter, keyOf, Store } from '../../adapters/store/index.js';
+import { AppState } from '../../../adapters/data/app/data/app-state.js';
+import { Reader } from '../../../adapters/data/app/data/reader.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import { plainValues } from '../../../adapters/data/app/model/users.js';
+import { FileStore } from '../../../adapters/data/store/disk/file-store.js';
+import {
+  allKeys,
+  FrozenRange,
+  keyAfter,
+  keyOf,
+  Store,
+} from '../../../adapters/data/store/index.js';
 import { MemoryFile } from './memory-file.js';
 
 const count = 300;

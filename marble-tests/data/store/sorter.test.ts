@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { beforeEach, expect, it } from 'vitest';
-import { OrderedMap } from '../../adapters/store/engine/ordered-map.js';
-import { fieldsOf } from '../../adapters/store/record.js';
-import { Sorter, sortLimits } from '../../adapters/store/sorter.js';
+import { OrderedMap } from '../../../adapters/data/store/engine/ordered-map.js';
+import { fieldsOf } from '../../../adapters/data/store/record.js';
+import { Sorter, sortLimits } from '../../../adapters/data/store/sorter.js';
 import { fields, name } from './records-acceptance.js';
 
 beforeEach(() => {

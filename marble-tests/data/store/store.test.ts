@@ -1,12 +1,12 @@
 /** The key-value store against a simple model, and its snapshots. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { StoreAdmission } from '../../adapters/key-value/admission.js';
-import { admissionError } from '../replica/admission-error.js';
-import { DecodeError } from '../../adapters/codec/values.js';
-import type { Command } from '../../adapters/store/commands.js';
-import { encodeCommand } from '../../adapters/store/commands.js';
-import { Store } from '../../adapters/store/store.js';
+import { StoreAdmission } from '../../../adapters/data/key-value/admission.js';
+import { admissionError } from '../../node/replica/admission-error.js';
+import { DecodeError } from '../../../adapters/codec/values.js';
+import type { Command } from '../../../adapters/data/store/commands.js';
+import { encodeCommand } from '../../../adapters/data/store/commands.js';
+import { Store } from '../../../adapters/data/store/store.js';
 import { commands, keys } from '../key-value/arbitraries.js';
 
 const runs = { numRuns: 300 };

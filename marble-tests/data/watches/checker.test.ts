@@ -9,7 +9,7 @@
  * failed.
  */
 import { describe, expect, it } from 'vitest';
-import type { Operation } from '../../adapters/testing/linearizability/history.js';
+import type { Operation } from '../../../adapters/tools/testing/linearizability/history.js';
 import { checkWatches, isUpToDate } from './checker.js';
 import type { Pair, Recording, WatchEvent } from './recording.js';
 import { Spans } from './spans.js';

@@ -2,7 +2,7 @@
  * Checks the answers to watches: indexes only increase, all watchers receive the same changes
  * without gaps, and these are the writes of the clients.
  */
-import type { Operation } from '../../adapters/testing/linearizability/history.js';
+import type { Operation } from '../../../adapters/tools/testing/linearizability/history.js';
 import { mergeChanges } from './merged-changes.js';
 import type { Recording, Scope } from './recording.js';
 import { contains, everything } from './recording.js';

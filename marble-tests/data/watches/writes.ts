@@ -1,5 +1,5 @@
 /** Compares the writes of the clients with the changes that watchers received. */
-import type { Operation } from '../../adapters/testing/linearizability/history.js';
+import type { Operation } from '../../../adapters/tools/testing/linearizability/history.js';
 import type { MergedChanges } from './merged-changes.js';
 
 interface Placed {

@@ -1,12 +1,12 @@
 /** Mutated requests of operators to `POST /app`, on a node in memory and in virtual time. */
-import { Admin } from '../../../adapters/app/admin/admin.js';
-import type { AdminRequest } from '../../../adapters/app/admin/route.js';
-import { adminRoute } from '../../../adapters/app/admin/route.js';
-import type { Sessions } from '../../../adapters/app/live/sessions.js';
-import type { Identity } from '../../../adapters/rpc/identity.js';
-import { withPrefix } from '../../../adapters/store/index.js';
-import type { Random } from '../../../adapters/testing/simulation/faults.js';
-import { markers, vaultApp } from '../../server/security/vault.js';
+import { Admin } from '../../../adapters/data/app/admin/admin.js';
+import type { AdminRequest } from '../../../adapters/data/app/admin/route.js';
+import { adminRoute } from '../../../adapters/data/app/admin/route.js';
+import type { Sessions } from '../../../adapters/data/app/live/sessions.js';
+import type { Identity } from '../../../adapters/node/rpc/identity.js';
+import { withPrefix } from '../../../adapters/data/store/index.js';
+import type { Random } from '../../../adapters/tools/testing/simulation/faults.js';
+import { markers, vaultApp } from '../../node/server/security/vault.js';
 import { AttachedApp } from '../attached-app.js';
 import { texts } from '../dictionary.js';
 import { mutateBytes, mutateValue } from '../mutate.js';

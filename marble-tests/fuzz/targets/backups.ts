@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { BackupError, verifyBackup } from '../../../adapters/server/backup.js';
+import { BackupError, verifyBackup } from '../../../adapters/node/server/backup.js';
 import { mutateBytes } from '../mutate.js';
 import type { FuzzTarget } from '../target.js';
 import { forBytes } from '../target.js';

@@ -1,13 +1,17 @@
 /** Requests of clients, answers of nodes, and the batches of commands in the log. */
 import { DecodeError } from '../../../adapters/codec/values.js';
-import { keyValueMachine } from '../../../adapters/key-value/machine.js';
-import { Store as Keys } from '../../../adapters/store/store.js';
-import { encodeCommand } from '../../../adapters/store/commands.js';
-import { toStoreAnswer } from '../../../adapters/key-value/protocol.js';
-import { packBatch, unpackBatch } from '../../../adapters/replica/requests/command-log.js';
-import { nodeProtocol } from '../../../adapters/replica/protocol.js';
-import { ReplicatedState } from '../../../adapters/replica/state/replicated-state.js';
-import { decodeAnswer, decodeAnswers, decodeRequests } from '../../../adapters/rpc/protocol.js';
+import { keyValueMachine } from '../../../adapters/data/key-value/machine.js';
+import { Store as Keys } from '../../../adapters/data/store/store.js';
+import { encodeCommand } from '../../../adapters/data/store/commands.js';
+import { toStoreAnswer } from '../../../adapters/data/key-value/protocol.js';
+import { packBatch, unpackBatch } from '../../../adapters/node/replica/requests/command-log.js';
+import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
+import { ReplicatedState } from '../../../adapters/node/replica/state/replicated-state.js';
+import {
+  decodeAnswer,
+  decodeAnswers,
+  decodeRequests,
+} from '../../../adapters/node/rpc/protocol.js';
 import type { FuzzTarget } from '../target.js';
 import { outcomeOf, forBytes, Violation } from '../target.js';
 import { pack, packMutated } from '../packed.js';

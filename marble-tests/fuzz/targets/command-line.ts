@@ -1,7 +1,11 @@
 /** Options from the command line and the environment, and targets of HTTP requests. */
-import { keyOf, UsageError } from '../../../adapters/cli/input.js';
-import { nodeOptions, startMembers, type NodeFlags } from '../../../adapters/cli/node-options.js';
-import { targetOf } from '../../../adapters/server/request.js';
+import { keyOf, UsageError } from '../../../adapters/tools/cli/keys/input.js';
+import {
+  nodeOptions,
+  startMembers,
+  type NodeFlags,
+} from '../../../adapters/tools/cli/serve/node-options.js';
+import { targetOf } from '../../../adapters/node/server/request.js';
 import type { FuzzTarget } from '../target.js';
 import { outcomeOf, forValues, Violation } from '../target.js';
 import { mutateText } from '../mutate.js';

@@ -1,11 +1,11 @@
 /** HTTP requests with mutated targets, headers and bodies. */
-import { anonymous } from '../../../adapters/rpc/identity.js';
-import type { Answer, Request } from '../../../adapters/key-value/protocol.js';
-import { etagOf } from '../../../adapters/key-value/http/conditions.js';
-import { storeRoutes } from '../../../adapters/key-value/http/routes.js';
-import { refuseNavigation, refusePage } from '../../../adapters/server/access.js';
-import { targetOf } from '../../../adapters/server/request.js';
-import type { Random } from '../../../adapters/testing/simulation/faults.js';
+import { anonymous } from '../../../adapters/node/rpc/identity.js';
+import type { Answer, Request } from '../../../adapters/data/key-value/protocol.js';
+import { etagOf } from '../../../adapters/data/key-value/http/conditions.js';
+import { storeRoutes } from '../../../adapters/data/key-value/http/routes.js';
+import { refuseNavigation, refusePage } from '../../../adapters/node/server/access.js';
+import { targetOf } from '../../../adapters/node/server/request.js';
+import type { Random } from '../../../adapters/tools/testing/simulation/faults.js';
 import type { FuzzTarget, Outcome } from '../target.js';
 import { forValues, Violation } from '../target.js';
 import { mutateText } from '../mutate.js';

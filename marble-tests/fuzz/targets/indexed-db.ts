@@ -8,7 +8,7 @@ import { vi } from 'vitest';
 import type { IndexedDbStoreOptions } from '../../../adapters/storage/indexed-db-store.js';
 import { indexedDbStore } from '../../../adapters/storage/indexed-db-store.js';
 import { StoreError } from '../../../adapters/storage/store.js';
-import type { Random } from '../../../adapters/testing/simulation/faults.js';
+import type { Random } from '../../../adapters/tools/testing/simulation/faults.js';
 import { Node } from '../../../lib/node.js';
 import { fakeLocks } from '../../storage/fake-locks.js';
 import type { FuzzTarget } from '../target.js';

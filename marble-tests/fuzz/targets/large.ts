@@ -1,10 +1,10 @@
 /** Frames of a megabyte: decoding one must not cost much more than receiving it. */
 import { messageCodec } from '../../../adapters/codec/messages.js';
 import { byteCodec, DecodeError } from '../../../adapters/codec/values.js';
-import { keyValueMachine } from '../../../adapters/key-value/machine.js';
-import { Store } from '../../../adapters/store/store.js';
-import { nodeProtocol } from '../../../adapters/replica/protocol.js';
-import { decodeRequests } from '../../../adapters/rpc/protocol.js';
+import { keyValueMachine } from '../../../adapters/data/key-value/machine.js';
+import { Store } from '../../../adapters/data/store/store.js';
+import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
+import { decodeRequests } from '../../../adapters/node/rpc/protocol.js';
 import type { FuzzTarget } from '../target.js';
 import { forBytes, outcomeOf, Violation } from '../target.js';
 

@@ -1,5 +1,5 @@
 /** Decoded messages and snapshots with invalid numbers (H6, H8). */
-import type { Random } from '../../../adapters/testing/simulation/faults.js';
+import type { Random } from '../../../adapters/tools/testing/simulation/faults.js';
 import type { Input } from '../../../lib/input.js';
 import { type Bytes, NodesUnderTest } from '../core.js';
 import type { FuzzTarget } from '../target.js';

@@ -2,10 +2,10 @@
 import { firstValueFrom } from 'rxjs';
 import { vi } from 'vitest';
 import { z } from 'zod';
-import type { ClientFrame, ServerFrame } from '../../../adapters/app/wire/frames.js';
-import { defineApp, Refused, table } from '../../../adapters/app/index.js';
-import { applyPatch } from '../../../adapters/app/wire/patch.js';
-import type { Random } from '../../../adapters/testing/simulation/faults.js';
+import type { ClientFrame, ServerFrame } from '../../../adapters/data/app/wire/frames.js';
+import { defineApp, Refused, table } from '../../../adapters/data/app/index.js';
+import { applyPatch } from '../../../adapters/data/app/wire/patch.js';
+import type { Random } from '../../../adapters/tools/testing/simulation/faults.js';
 import { AttachedApp } from '../attached-app.js';
 import { texts } from '../dictionary.js';
 import { mutateBytes, mutateValue } from '../mutate.js';

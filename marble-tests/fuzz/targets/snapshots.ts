@@ -1,9 +1,9 @@
 /** Snapshots that a leader sends: their frames, the whole snapshot, and the state in it. */
 import { byteCodec, DecodeError, valueCodec } from '../../../adapters/codec/values.js';
 import { packSnapshot, unpackSnapshot } from '../../../adapters/codec/entries.js';
-import { keyValueMachine } from '../../../adapters/key-value/machine.js';
-import { Store } from '../../../adapters/store/store.js';
-import { ReplicatedState } from '../../../adapters/replica/state/replicated-state.js';
+import { keyValueMachine } from '../../../adapters/data/key-value/machine.js';
+import { Store } from '../../../adapters/data/store/store.js';
+import { ReplicatedState } from '../../../adapters/node/replica/state/replicated-state.js';
 import {
   SnapshotConnection,
   SnapshotReceiver,

@@ -5,7 +5,7 @@ export const apps: readonly Mutant[] = [
   {
     name: 'a transaction of an app is applied to a state that its command did not see',
     failure: 'E1',
-    file: 'adapters/app/leader/branch.ts',
+    file: 'adapters/data/app/leader/branch.ts',
     before: '[{ key: ownKeys.chain, expected: this.last }]',
     after: '[]',
     scenario: { app: 'faults of machines' },
@@ -13,7 +13,7 @@ export const apps: readonly Mutant[] = [
   {
     name: 'a repeated command of an app does not get its stored outcome',
     failure: 'E12',
-    file: 'adapters/app/leader/outcomes.ts',
+    file: 'adapters/data/app/leader/commands/outcomes.ts',
     before: 'stored[0] >= sequence',
     after: 'false',
     scenario: { app: 'bad clocks and networks' },
@@ -21,7 +21,7 @@ export const apps: readonly Mutant[] = [
   {
     name: 'a live query of an app misses a change in a range',
     failure: 'E9',
-    file: 'adapters/app/live/dependencies.ts',
+    file: 'adapters/data/app/live/dependencies.ts',
     before: 'contains(range, key)',
     after: "contains(range, key) && !key.endsWith('/2')",
     scenario: { app: 'faults of machines' },
@@ -29,7 +29,7 @@ export const apps: readonly Mutant[] = [
   {
     name: 'a page repeats its commands in another order',
     failure: 'I8',
-    file: 'adapters/app/client/commands.ts',
+    file: 'adapters/data/app/client/commands.ts',
     before: 'new Set(this.pending.values())',
     after: 'new Set([...this.pending.values()].reverse())',
     scenario: { app: 'bad clocks and networks' },
@@ -37,7 +37,7 @@ export const apps: readonly Mutant[] = [
   {
     name: 'a page gives a command up without a cancellation',
     failure: 'I8',
-    file: 'adapters/app/client/commands.ts',
+    file: 'adapters/data/app/client/commands.ts',
     before: 'lane !== null && unanswered > 0',
     after: 'false',
     scenario: { app: 'a busy board' },
@@ -45,7 +45,7 @@ export const apps: readonly Mutant[] = [
   {
     name: 'a page reports a command that it has sent as not applied',
     failure: 'E11',
-    file: 'adapters/app/client/commands.ts',
+    file: 'adapters/data/app/client/commands.ts',
     before: "unanswered > 0 ? 'unknown' : 'notApplied'",
     after: "'notApplied'",
     scenario: { app: 'bad clocks and networks' },
@@ -53,7 +53,7 @@ export const apps: readonly Mutant[] = [
   {
     name: 'timers with the same time fire in any order',
     failure: 'I8',
-    file: 'adapters/app/leader/context.ts',
+    file: 'adapters/data/app/leader/commands/context.ts',
     before: 'id, at, order, attempts: 0',
     after: 'id, at, order: 0, attempts: 0',
     scenario: { app: 'faults of machines' },
@@ -61,7 +61,7 @@ export const apps: readonly Mutant[] = [
   {
     name: 'an announcement does not count its attempt',
     failure: 'E17',
-    file: 'adapters/app/leader/attempts.ts',
+    file: 'adapters/data/app/leader/supervision/attempts.ts',
     before: '[id, lost + attempt]',
     after: '[id, lost]',
     scenario: { app: 'bad code on three nodes' },
@@ -69,7 +69,7 @@ export const apps: readonly Mutant[] = [
   {
     name: 'followers do not wait for announced work',
     failure: 'I1',
-    file: 'adapters/replica/operators/patience.ts',
+    file: 'adapters/node/replica/operators/patience.ts',
     before: 'options.patienceMs(term)',
     after: '0',
     scenario: { app: 'bad code on three nodes' },
@@ -77,7 +77,7 @@ export const apps: readonly Mutant[] = [
   {
     name: 'a live query skips its guards',
     failure: 'H3',
-    file: 'adapters/app/live/evaluation.ts',
+    file: 'adapters/data/app/live/evaluation.ts',
     before: 'passSharedGuards(guards,',
     after: 'passSharedGuards([],',
     scenario: { app: 'a busy board' },
@@ -85,7 +85,7 @@ export const apps: readonly Mutant[] = [
   {
     name: 'a guard does not run again when what it has read changes',
     failure: 'H3',
-    file: 'adapters/app/live/evaluation.ts',
+    file: 'adapters/data/app/live/evaluation.ts',
     before: 'this.results.push(this.takeReads());',
     after: 'this.takeReads();',
     scenario: { app: 'a busy board' },
@@ -93,7 +93,7 @@ export const apps: readonly Mutant[] = [
   {
     name: 'users with different roles share a body',
     failure: 'E10',
-    file: 'adapters/app/live/sharing.ts',
+    file: 'adapters/data/app/live/sharing.ts',
     before: 'key += JSON.stringify',
     after: 'JSON.stringify',
     scenario: { app: 'a busy board' },
@@ -101,7 +101,7 @@ export const apps: readonly Mutant[] = [
   {
     name: 'users share a body that is not shared',
     failure: 'E10',
-    file: 'adapters/app/live/evaluation.ts',
+    file: 'adapters/data/app/live/evaluation.ts',
     before: 'return this.resultOf(table === undefined ? body(context, input) : undefined);',
     after:
       'return table ? this.resultOf() : this.runShared(query.call, () => body(context, input));',
@@ -110,7 +110,7 @@ export const apps: readonly Mutant[] = [
   {
     name: 'a round of queries reads what was committed after its revision',
     failure: 'E9',
-    file: 'adapters/app/live/round.ts',
+    file: 'adapters/data/app/live/round.ts',
     before: 'earlier?.replaced.size',
     after: 'false',
     scenario: { app: 'a busy board' },
@@ -118,7 +118,7 @@ export const apps: readonly Mutant[] = [
   {
     name: 'a patch joins pieces that are not adjacent',
     failure: 'H19',
-    file: 'adapters/app/wire/patch.ts',
+    file: 'adapters/data/app/wire/patch.ts',
     before: 'run[0] + run[1] === from',
     after: 'run[0] + run[1] <= from',
     scenario: { app: 'a busy board' },
@@ -126,7 +126,7 @@ export const apps: readonly Mutant[] = [
   {
     name: 'a page of a list has the first record of the next one',
     failure: 'E9',
-    file: 'adapters/app/data/pages.ts',
+    file: 'adapters/data/app/data/pages.ts',
     before: 'found.slice(0, limit)',
     after: 'found.slice(0, limit + 1)',
     scenario: { app: 'a busy board' },
@@ -134,7 +134,7 @@ export const apps: readonly Mutant[] = [
   {
     name: 'a late subscriber gets its first value without a sync',
     failure: 'E3',
-    file: 'adapters/app/client/queries.ts',
+    file: 'adapters/data/app/client/queries.ts',
     before: "this.send({ id: syncId, type: 'sync' });",
     after: 'this.onSynced();',
     scenario: { app: 'a busy board' },
@@ -142,7 +142,7 @@ export const apps: readonly Mutant[] = [
   {
     name: 'a node does not answer a track frame',
     failure: 'E12',
-    file: 'adapters/app/live/session.ts',
+    file: 'adapters/data/app/live/session.ts',
     before: 'this.marks.track(frame)',
     after: 'return',
     scenario: { app: 'a busy board' },
@@ -150,7 +150,7 @@ export const apps: readonly Mutant[] = [
   {
     name: 'the records of presence outlast their node',
     failure: 'H15',
-    file: 'adapters/app/leader/holders.ts',
+    file: 'adapters/data/app/leader/holders.ts',
     before: 'missed >= maxMissed',
     after: 'false',
     scenario: { app: 'faults of machines' },

@@ -5,7 +5,7 @@ export const archives: readonly Mutant[] = [
   {
     name: 'a snapshot replaces entries that the archive lacks',
     failure: 'G20',
-    file: 'adapters/replica/state/snapshots.ts',
+    file: 'adapters/node/replica/state/snapshots.ts',
     before: 'await this.archiver.catchUp();',
     after: ';',
     scenario: { store: 'faults of the only file' },
@@ -13,7 +13,7 @@ export const archives: readonly Mutant[] = [
   {
     name: 'a gap in the archive has no name',
     failure: 'G20',
-    file: 'adapters/archive/writer.ts',
+    file: 'adapters/data/archive/writer.ts',
     before: 'hasGap ? gap.first : undefined',
     after: 'undefined',
     scenario: { store: 'jumping clocks' },
@@ -21,7 +21,7 @@ export const archives: readonly Mutant[] = [
   {
     name: 'a file of the archive gets its name before it is synced',
     failure: 'G20',
-    file: 'adapters/archive/files.ts',
+    file: 'adapters/data/archive/files.ts',
     before: 'await file.datasync();\n    } finally',
     after: '} finally',
     scenario: { store: 'faults of the only file' },

@@ -5,7 +5,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a version is activated that only the leader has',
     failure: 'versions',
-    file: 'adapters/reducer/version-switch.ts',
+    file: 'adapters/node/reducer/version-switch.ts',
     before: '!isCommon(version)',
     after: 'false',
     scenario: 'a rolling upgrade',
@@ -13,7 +13,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a version is activated while a member is down',
     failure: 'versions',
-    file: 'adapters/replica/formats.ts',
+    file: 'adapters/node/replica/formats.ts',
     before: 'status !== null &&',
     after: 'status === null ||',
     scenario: 'a rolling upgrade',
@@ -21,7 +21,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a version is activated although its migrate throws',
     failure: 'versions',
-    file: 'adapters/reducer/version-switch.ts',
+    file: 'adapters/node/reducer/version-switch.ts',
     before: 'versions.migrated();',
     after: '',
     scenario: 'an upgrade of all nodes',
@@ -29,7 +29,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'the newest reducer applies old entries',
     failure: 'versions',
-    file: 'adapters/reducer/state/versions.ts',
+    file: 'adapters/node/reducer/state/versions.ts',
     before: 'this.get(this.logged || 1)',
     after: 'this.get(this.newest)',
     scenario: 'an upgrade of all nodes',
@@ -37,7 +37,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a switch does not migrate the state',
     failure: 'versions',
-    file: 'adapters/reducer/state/versions.ts',
+    file: 'adapters/node/reducer/state/versions.ts',
     before: 'this.state = this.migrate(this.state, this.active, version);',
     after: '',
     scenario: 'a rolling upgrade',
@@ -45,7 +45,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a snapshot lacks the version of the reducer',
     failure: 'versions',
-    file: 'adapters/reducer/state/active-format.ts',
+    file: 'adapters/node/reducer/state/active-format.ts',
     before: 'this.versions.logged',
     after: '1',
     scenario: 'a rolling upgrade',
@@ -53,7 +53,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a loaded snapshot does not activate its version',
     failure: 'versions',
-    file: 'adapters/reducer/state/versions.ts',
+    file: 'adapters/node/reducer/state/versions.ts',
     before: 'this.logged = version;',
     after: '',
     scenario: 'a rolling upgrade',
@@ -61,7 +61,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a node skips a switch to a version that it lacks',
     failure: 'versions',
-    file: 'adapters/reducer/state/versions.ts',
+    file: 'adapters/node/reducer/state/versions.ts',
     before: 'switchTo(version: number): void {',
     after: 'switchTo(version: number): void { if (version > this.newest) return;',
     scenario: 'a rolling upgrade',
@@ -69,7 +69,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'the leader does not log a new address',
     failure: 'addresses',
-    file: 'adapters/replica/duties/address-book.ts',
+    file: 'adapters/node/replica/duties/address-book.ts',
     before: 'if (moved.length === 0) return;',
     after: 'return;',
     scenario: 'a rolling move',
@@ -77,7 +77,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'addresses in the log count only when they are applied',
     failure: 'addresses',
-    file: 'adapters/replica/duties/address-book.ts',
+    file: 'adapters/node/replica/duties/address-book.ts',
     before: 'this.stored = addresses;',
     after: '',
     scenario: ['a rolling move', 'an old disk'],
@@ -85,7 +85,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'only the first address of a node is tried',
     failure: 'addresses',
-    file: 'adapters/replica/duties/address-book.ts',
+    file: 'adapters/node/replica/duties/address-book.ts',
     before: 'all.indexOf(address) + 1',
     after: '0',
     scenario: 'a rolling move',
@@ -93,7 +93,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'an address in the log hides the one in the options',
     failure: 'addresses',
-    file: 'adapters/replica/duties/address-book.ts',
+    file: 'adapters/node/replica/duties/address-book.ts',
     before: 'const all = [given,',
     after: 'const all = [logged ?? given,',
     scenario: ['a rolling move', 'a move of all nodes'],
@@ -101,7 +101,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a node that starts asks only the addresses in its options',
     failure: 'G11',
-    file: 'adapters/server/other-nodes.ts',
+    file: 'adapters/node/server/other-nodes.ts',
     before: '[...this.contacts, ...possible]',
     after: 'this.contacts',
     scenario: ['a rolling move', 'an old disk'],
@@ -109,7 +109,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a node that starts does not ask the addresses in its snapshot',
     failure: 'G11',
-    file: 'adapters/server/host.ts',
+    file: 'adapters/node/server/host.ts',
     before: ', (await savedHead(store)).addresses',
     after: '',
     scenario: ['a rolling move', 'an old disk'],
@@ -117,7 +117,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a repeated command is applied again',
     failure: 'E12',
-    file: 'adapters/replica/state/sessions.ts',
+    file: 'adapters/node/replica/state/sessions.ts',
     before: 'const session = this.tableOf(client).sessions.get(client);',
     after: 'const session = this.customIds.sessions.get(client);',
     scenario: 'a kill of the leader',
@@ -125,7 +125,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a session drops answers that its client still needs',
     failure: 'E12',
-    file: 'adapters/replica/state/sessions.ts',
+    file: 'adapters/node/replica/state/sessions.ts',
     before: 'const session = table.touch(client, answered);\n    table.add(',
     after: 'const session = table.touch(client, Math.max(answered, number - 1));\n    table.add(',
     scenario: 'a kill of the leader',
@@ -133,7 +133,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a request is not repeated at the next leader',
     failure: 'E12',
-    file: 'adapters/rpc/retry.ts',
+    file: 'adapters/node/rpc/retry.ts',
     before: '!protocol.isRepeatable(request)',
     after: 'true',
     scenario: 'a kill of the leader',
@@ -141,7 +141,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a leader keeps its priority while it stops',
     failure: 'F10',
-    file: 'adapters/replica/operators/hand-over.ts',
+    file: 'adapters/node/replica/operators/hand-over.ts',
     before: 'node.setPriority(0);',
     after: '',
     scenario: 'a preferred leader',
@@ -149,7 +149,7 @@ export const changes: readonly Mutant[] = [
   {
     name: 'a leader stops without a transfer',
     failure: 'F10',
-    file: 'adapters/replica/operators/hand-over.ts',
+    file: 'adapters/node/replica/operators/hand-over.ts',
     before: 'canHandOver ?',
     after: 'false ?',
     scenario: 'a stop of the leader',

@@ -5,7 +5,7 @@ export const disks: readonly Mutant[] = [
   {
     name: 'a replaced process votes',
     failure: 'G11',
-    file: 'adapters/replica/start/guard.ts',
+    file: 'adapters/node/replica/start/guard.ts',
     before: 'return incarnation < (',
     after: 'return Infinity < (',
     scenario: 'a replaced node that wakes up',
@@ -13,7 +13,7 @@ export const disks: readonly Mutant[] = [
   {
     name: 'a node votes without its damaged last record',
     failure: 'G11',
-    file: 'adapters/replica/start/rules.ts',
+    file: 'adapters/node/replica/start/rules.ts',
     before: 'checkTail(state, answers.peers) ??',
     after: '',
     scenario: 'a damaged last record',
@@ -21,7 +21,7 @@ export const disks: readonly Mutant[] = [
   {
     name: 'a member that was added meanwhile stays unknown',
     failure: 'G11',
-    file: 'adapters/server/other-nodes.ts',
+    file: 'adapters/node/server/other-nodes.ts',
     before: 'if (!this.node.hasLeader)',
     after: 'if (false)',
     scenario: 'a member that has missed a change',
@@ -29,7 +29,7 @@ export const disks: readonly Mutant[] = [
   {
     name: 'an empty disk votes although others have voted',
     failure: 'G11',
-    file: 'adapters/replica/start/disk-check.ts',
+    file: 'adapters/node/replica/start/disk-check.ts',
     before: "disk: 'empty' }",
     after: "disk: 'readmitted' }",
     scenario: 'an empty disk',
@@ -37,7 +37,7 @@ export const disks: readonly Mutant[] = [
   {
     name: 'an older copy of a disk looks new after a restart',
     failure: 'G11',
-    file: 'adapters/replica/start/disk-check.ts',
+    file: 'adapters/node/replica/start/disk-check.ts',
     before: ': store.setLostPosition(origin))',
     after: ': null)',
     scenario: 'an old disk',
@@ -45,7 +45,7 @@ export const disks: readonly Mutant[] = [
   {
     name: 'an older copy of a disk votes',
     failure: 'G11',
-    file: 'adapters/replica/start/known-disks.ts',
+    file: 'adapters/node/replica/start/known-disks.ts',
     before: 'start.generation >= generation',
     after: 'start.generation > generation',
     scenario: 'an old disk',
@@ -53,7 +53,7 @@ export const disks: readonly Mutant[] = [
   {
     name: 'copied files vote while the nodes that know them are down',
     failure: 'G11',
-    file: 'adapters/replica/start/rules.ts',
+    file: 'adapters/node/replica/start/rules.ts',
     before: 'checkCopy(state, answers.peers, elapsedMs) ??',
     after: '',
     scenario: 'an old copy of the files',
@@ -61,7 +61,7 @@ export const disks: readonly Mutant[] = [
   {
     name: 'a leader does not note what followers acknowledge',
     failure: 'G11',
-    file: 'adapters/replica/start/guard.ts',
+    file: 'adapters/node/replica/start/guard.ts',
     before: 'this.start.exchange.disks.onReply(input.message, own);',
     after: '',
     scenario: 'a disk that was rolled back',
@@ -69,7 +69,7 @@ export const disks: readonly Mutant[] = [
   {
     name: 'a follower does not note what its leader commits',
     failure: 'G11',
-    file: 'adapters/replica/start/guard.ts',
+    file: 'adapters/node/replica/start/guard.ts',
     before: 'if (isOfLeader)',
     after: 'if (false)',
     scenario: 'a leader that was rolled back',
@@ -85,7 +85,7 @@ export const disks: readonly Mutant[] = [
   {
     name: 'a node on an empty disk stays a voter',
     failure: 'G11',
-    file: 'adapters/replica/duties/rejoin.ts',
+    file: 'adapters/node/replica/duties/rejoin.ts',
     before: 'config.voters.includes(asking) ? toDemoted(config, asking) : null',
     after: 'config.voters.length < 0 ? toDemoted(config, asking) : null',
     scenario: 'a return as a non-voter',
@@ -93,7 +93,7 @@ export const disks: readonly Mutant[] = [
   {
     name: 'a non-voter never gets its vote back',
     failure: 'G11',
-    file: 'adapters/replica/duties/administration.ts',
+    file: 'adapters/node/replica/duties/administration.ts',
     before: 'promoteNonVoters({ ...node, membership, timing }, hasPort),',
     after: '',
     scenario: 'a volume that is mounted late',
@@ -101,7 +101,7 @@ export const disks: readonly Mutant[] = [
   {
     name: 'a voter is demoted although the others are no majority',
     failure: 'G11',
-    file: 'adapters/replica/duties/membership.ts',
+    file: 'adapters/node/replica/duties/membership.ts',
     before: 'defer(() => this.checkMajority(next.voters, config))',
     after: 'of(null)',
     scenario: 'a late request for a barrier',

@@ -5,7 +5,7 @@ export const holds: readonly Mutant[] = [
   {
     name: 'a hold costs the running tasks an attempt',
     failure: 'E17',
-    file: 'adapters/app/leader/hold.ts',
+    file: 'adapters/data/app/leader/background/hold.ts',
     before: '  excuseTerm(draft, term);',
     after: '',
     scenario: { hold: 'leaders' },
@@ -13,7 +13,7 @@ export const holds: readonly Mutant[] = [
   {
     name: 'a leader claims a task after a hold that it has not applied yet',
     failure: 'E1',
-    file: 'adapters/app/leader/tasks.ts',
+    file: 'adapters/data/app/leader/background/tasks.ts',
     before: 'if (isHeldIn(draft)) return {};',
     after: '',
     scenario: { hold: 'leaders' },
@@ -21,7 +21,7 @@ export const holds: readonly Mutant[] = [
   {
     name: 'a leader runs a timer after a hold that it has not applied yet',
     failure: 'E1',
-    file: 'adapters/app/leader/timers.ts',
+    file: 'adapters/data/app/leader/background/timers.ts',
     before: 'if (isHeldIn(draft)) return batch;',
     after: '',
     scenario: { hold: 'leaders' },

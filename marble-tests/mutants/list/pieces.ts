@@ -62,7 +62,7 @@ export const pieces: readonly Mutant[] = [
   {
     name: 'a snapshot that can not be written ends the node',
     failure: 'C10',
-    file: 'adapters/replica/state/snapshots.ts',
+    file: 'adapters/node/replica/state/snapshots.ts',
     before: 'return undefined;\n    }',
     after: 'throw error;\n    }',
     scenario: 'written: full disk',
@@ -118,7 +118,7 @@ export const pieces: readonly Mutant[] = [
   {
     name: 'a loaded snapshot lacks the sessions',
     failure: 'C15',
-    file: 'adapters/replica/state/replicated-state.ts',
+    file: 'adapters/node/replica/state/replicated-state.ts',
     before: 'this.sessions = sessions;',
     after: '',
     scenario: 'sent: reset',

@@ -1,9 +1,12 @@
 /** Data of the first release's recipes in a program with today's. */
 import { firstValueFrom, of, Subject } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { byteCodec } from '../../adapters/codec/values.js';
-import { channelNetwork, subjectChannel } from '../../adapters/network/channel/channel-network.js';
-import type { AnySlice } from '../../adapters/recipes/index.js';
+import { byteCodec } from '../../../adapters/codec/values.js';
+import {
+  channelNetwork,
+  subjectChannel,
+} from '../../../adapters/network/channel/channel-network.js';
+import type { AnySlice } from '../../../adapters/node/recipes/index.js';
 import {
   fromFirstRecipes,
   jobs,
@@ -16,12 +19,12 @@ import {
   slices,
   whileLocked,
   withEffects,
-} from '../../adapters/recipes/index.js';
-import { codecsOf } from '../../adapters/reducer/codecs.js';
-import { customReplica } from '../../adapters/reducer/custom-replica.js';
-import { ReducerMachine } from '../../adapters/reducer/machine.js';
-import type { VersionedReducer } from '../../adapters/reducer/state/versions.js';
-import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
+} from '../../../adapters/node/recipes/index.js';
+import { codecsOf } from '../../../adapters/node/reducer/codecs.js';
+import { customReplica } from '../../../adapters/node/reducer/custom-replica.js';
+import { ReducerMachine } from '../../../adapters/node/reducer/machine.js';
+import type { VersionedReducer } from '../../../adapters/node/reducer/state/versions.js';
+import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
 
 const parts = { jobs, locks, rates, settings };
 const { previous } = fromFirstRecipes(parts);

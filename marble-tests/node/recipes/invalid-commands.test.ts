@@ -1,6 +1,13 @@
 /** Recipes refuse names and numbers that would damage their state. */
 import { expect, it } from 'vitest';
-import { jobs, locks, rates, settings, slices, withEffects } from '../../adapters/recipes/index.js';
+import {
+  jobs,
+  locks,
+  rates,
+  settings,
+  slices,
+  withEffects,
+} from '../../../adapters/node/recipes/index.js';
 
 const at = { term: 1, index: 1, offset: 0 };
 const { reducer, initialState } = slices({ jobs, locks, rates, settings });

@@ -5,12 +5,12 @@
 import type { Observable } from 'rxjs';
 import { concat, EMPTY, from, map, merge, NEVER, of, startWith, throwError, timer } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { ConfigError } from '../../lib/config.js';
-import { observablePromise } from '../../adapters/clock/virtual-time.js';
-import type { JobOptions } from '../../adapters/recipes/jobs.js';
-import { jobs, runOnce } from '../../adapters/recipes/jobs.js';
-import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';
-import { marbles } from '../marbles.js';
+import { ConfigError } from '../../../lib/config.js';
+import { observablePromise } from '../../../adapters/clock/virtual-time.js';
+import type { JobOptions } from '../../../adapters/node/recipes/jobs.js';
+import { jobs, runOnce } from '../../../adapters/node/recipes/jobs.js';
+import { ReplicaCluster } from '../../../adapters/tools/testing/replica-cluster.js';
+import { marbles } from '../../marbles.js';
 
 const start = (ids: readonly string[]) =>
   new ReplicaCluster({

@@ -1,10 +1,10 @@
 /** Programs see the held locks, and not the waiters. */
 import { firstValueFrom } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { lock, locks, slice, slices, withEffects } from '../../adapters/recipes/index.js';
-import { VersionedState } from '../../adapters/reducer/state/versions.js';
-import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';
-import { pass, settle } from '../stepped-time.js';
+import { lock, locks, slice, slices, withEffects } from '../../../adapters/node/recipes/index.js';
+import { VersionedState } from '../../../adapters/node/reducer/state/versions.js';
+import { ReplicaCluster } from '../../../adapters/tools/testing/replica-cluster.js';
+import { pass, settle } from '../../stepped-time.js';
 
 it('waiters are in no state of a node, and still get the lock in their order', async () => {
   vi.useFakeTimers();

@@ -2,8 +2,8 @@
 import type { Observable } from 'rxjs';
 import { lastValueFrom, map, merge, mergeMap, NEVER, of, range, timer, toArray } from 'rxjs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { lock, locks, whileLocked } from '../../adapters/recipes/locks.js';
-import { slice, slices } from '../../adapters/recipes/slices.js';
+import { lock, locks, whileLocked } from '../../../adapters/node/recipes/locks.js';
+import { slice, slices } from '../../../adapters/node/recipes/slices.js';
 import { ReplicaCluster } from '../replica/replica-cluster.js';
 
 const parts = { locks, others: locks };

@@ -22,12 +22,17 @@ import {
 } from 'rxjs';
 import type { Context } from 'rxjs-marbles';
 import { describe, expect, it } from 'vitest';
-import { ConfigError } from '../../lib/config.js';
-import type { HeldLock, LockCommand, LockResult, Locks } from '../../adapters/recipes/locks.js';
-import { lock, LockLost, locks, whileLocked } from '../../adapters/recipes/locks.js';
-import type { ReplicaPart } from '../../adapters/recipes/slices.js';
-import { selectFrom } from '../../adapters/reducer/select.js';
-import { marbles } from '../marbles.js';
+import { ConfigError } from '../../../lib/config.js';
+import type {
+  HeldLock,
+  LockCommand,
+  LockResult,
+  Locks,
+} from '../../../adapters/node/recipes/locks.js';
+import { lock, LockLost, locks, whileLocked } from '../../../adapters/node/recipes/locks.js';
+import type { ReplicaPart } from '../../../adapters/node/recipes/slices.js';
+import { selectFrom } from '../../../adapters/node/reducer/select.js';
+import { marbles } from '../../marbles.js';
 
 const later = (result$: Observable<LockResult>, frames = 1): Observable<LockResult> =>
   concat(timer(frames).pipe(ignoreElements()), result$);

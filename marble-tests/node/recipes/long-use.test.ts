@@ -11,9 +11,9 @@ import {
   slice,
   slices,
   whileLocked,
-} from '../../adapters/recipes/index.js';
+} from '../../../adapters/node/recipes/index.js';
 import { ReplicaCluster } from '../replica/replica-cluster.js';
-import { outcomeOf } from '../stepped-time.js';
+import { outcomeOf } from '../../stepped-time.js';
 
 const parts = { locks, jobs, rates };
 const start = () => new ReplicaCluster({ ...slices(parts) });

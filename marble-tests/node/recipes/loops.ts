@@ -1,13 +1,13 @@
 /** Three loops for a diagram, with the election timeouts of a `ReplicaCluster`. */
 import type { Observable } from 'rxjs';
 import { BehaviorSubject, map } from 'rxjs';
-import { clock } from '../../adapters/clock/clock.js';
-import { memoryNetwork, partition } from '../../adapters/network/memory-network.js';
-import type { StateMachine } from '../../adapters/state-machine/state-machine.js';
-import { stateMachine } from '../../adapters/state-machine/state-machine.js';
-import { memoryStore } from '../../adapters/storage/memory-store.js';
-import type { Action, NodeId, RaftConfig } from '../../lib/index.js';
-import { loop, raft, shareNode } from '../../lib/index.js';
+import { clock } from '../../../adapters/clock/clock.js';
+import { memoryNetwork, partition } from '../../../adapters/network/memory-network.js';
+import type { StateMachine } from '../../../adapters/state-machine/state-machine.js';
+import { stateMachine } from '../../../adapters/state-machine/state-machine.js';
+import { memoryStore } from '../../../adapters/storage/memory-store.js';
+import type { Action, NodeId, RaftConfig } from '../../../lib/index.js';
+import { loop, raft, shareNode } from '../../../lib/index.js';
 
 export type Batch<Command> = readonly Command[];
 

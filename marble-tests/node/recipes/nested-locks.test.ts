@@ -11,10 +11,10 @@ import {
   timer,
 } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import type { LockLease, LockOptions } from '../../adapters/recipes/index.js';
-import { lock, locks, whileLocked } from '../../adapters/recipes/index.js';
-import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';
-import { fakeTime } from '../stepped-time.js';
+import type { LockLease, LockOptions } from '../../../adapters/node/recipes/index.js';
+import { lock, locks, whileLocked } from '../../../adapters/node/recipes/index.js';
+import { ReplicaCluster } from '../../../adapters/tools/testing/replica-cluster.js';
+import { fakeTime } from '../../stepped-time.js';
 
 const { pass, settle } = fakeTime(1000);
 const minute = 60_000;

@@ -1,16 +1,16 @@
 /** The recipes on three nodes in memory, also when the leader is lost. */
 import { map, mergeMap, Observable, tap, timer } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { CommandFailed, Overloaded } from '../../adapters/state-machine/state-machine.js';
-import type { Committed } from '../../adapters/recipes/effects.js';
-import { effects, maxDue, withEffects } from '../../adapters/recipes/effects.js';
-import { jobs } from '../../adapters/recipes/jobs.js';
-import { lock, locks, whileLocked } from '../../adapters/recipes/locks.js';
-import { rateLease, rates } from '../../adapters/recipes/index.js';
-import { settings } from '../../adapters/recipes/settings.js';
-import { slice, slices } from '../../adapters/recipes/slices.js';
+import { CommandFailed, Overloaded } from '../../../adapters/state-machine/state-machine.js';
+import type { Committed } from '../../../adapters/node/recipes/effects.js';
+import { effects, maxDue, withEffects } from '../../../adapters/node/recipes/effects.js';
+import { jobs } from '../../../adapters/node/recipes/jobs.js';
+import { lock, locks, whileLocked } from '../../../adapters/node/recipes/locks.js';
+import { rateLease, rates } from '../../../adapters/node/recipes/index.js';
+import { settings } from '../../../adapters/node/recipes/settings.js';
+import { slice, slices } from '../../../adapters/node/recipes/slices.js';
 import { ReplicaCluster } from '../replica/replica-cluster.js';
-import { outcomeOf } from '../stepped-time.js';
+import { outcomeOf } from '../../stepped-time.js';
 
 const words = {
   initialState: [] as readonly string[],

@@ -1,10 +1,10 @@
 /** Names leave the state of recipes, and late commands for them do no harm. */
 import { lastValueFrom, of, toArray } from 'rxjs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { CommandFailed, NotApplied } from '../../adapters/errors.js';
-import * as recipes from '../../adapters/recipes/index.js';
+import { CommandFailed, NotApplied } from '../../../adapters/errors.js';
+import * as recipes from '../../../adapters/node/recipes/index.js';
 import { ReplicaCluster } from '../replica/replica-cluster.js';
-import { outcomeOf } from '../stepped-time.js';
+import { outcomeOf } from '../../stepped-time.js';
 
 const { jobs, liveSettings, rateLease, rates, removeJob, runOnce, settings } = recipes;
 const parts = { jobs, rates, settings };

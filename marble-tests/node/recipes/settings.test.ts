@@ -2,14 +2,18 @@
 import { asyncScheduler, map, NEVER, of, timer } from 'rxjs';
 import type { Observable } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { OutcomeUnknown } from '../../adapters/state-machine/state-machine.js';
-import type { SettingChange, SettingResult, Settings } from '../../adapters/recipes/settings.js';
-import { liveSettings, SettingChanged, settings } from '../../adapters/recipes/settings.js';
-import type { ReplicaPart } from '../../adapters/recipes/slices.js';
-import { selectFrom } from '../../adapters/reducer/select.js';
-import { marbles } from '../marbles.js';
+import { OutcomeUnknown } from '../../../adapters/state-machine/state-machine.js';
+import type {
+  SettingChange,
+  SettingResult,
+  Settings,
+} from '../../../adapters/node/recipes/settings.js';
+import { liveSettings, SettingChanged, settings } from '../../../adapters/node/recipes/settings.js';
+import type { ReplicaPart } from '../../../adapters/node/recipes/slices.js';
+import { selectFrom } from '../../../adapters/node/reducer/select.js';
+import { marbles } from '../../marbles.js';
 import { ReplicaCluster } from '../replica/replica-cluster.js';
-import { outcomeOf } from '../stepped-time.js';
+import { outcomeOf } from '../../stepped-time.js';
 
 interface Limits {
   readonly limit: number;

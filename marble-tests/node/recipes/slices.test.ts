@@ -1,11 +1,11 @@
 /** Slices that a later version of the program adds or drops. */
 import { filter, firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { locks } from '../../adapters/recipes/locks.js';
-import { liveSettings, settings } from '../../adapters/recipes/settings.js';
-import { slice, slices } from '../../adapters/recipes/slices.js';
+import { locks } from '../../../adapters/node/recipes/locks.js';
+import { liveSettings, settings } from '../../../adapters/node/recipes/settings.js';
+import { slice, slices } from '../../../adapters/node/recipes/slices.js';
 import { ReplicaCluster } from '../replica/replica-cluster.js';
-import { outcomeOf } from '../stepped-time.js';
+import { outcomeOf } from '../../stepped-time.js';
 
 const orders = {
   initialState: [] as readonly string[],

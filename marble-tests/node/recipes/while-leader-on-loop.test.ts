@@ -15,14 +15,14 @@ import {
   timer,
 } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { clock } from '../../adapters/clock/clock.js';
-import { memoryNetwork } from '../../adapters/network/memory-network.js';
-import { whileLeader } from '../../adapters/recipes/while-leader.js';
-import { stateMachine } from '../../adapters/state-machine/state-machine.js';
-import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import type { Action, Adapters, Input, RaftConfig } from '../../lib/index.js';
-import { clusterOf, loop, ofType, raft, selectRole, shareNode } from '../../lib/index.js';
-import { marbles } from '../marbles.js';
+import { clock } from '../../../adapters/clock/clock.js';
+import { memoryNetwork } from '../../../adapters/network/memory-network.js';
+import { whileLeader } from '../../../adapters/node/recipes/while-leader.js';
+import { stateMachine } from '../../../adapters/state-machine/state-machine.js';
+import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
+import type { Action, Adapters, Input, RaftConfig } from '../../../lib/index.js';
+import { clusterOf, loop, ofType, raft, selectRole, shareNode } from '../../../lib/index.js';
+import { marbles } from '../../marbles.js';
 import type { Batch } from './loops.js';
 import { loops, timing } from './loops.js';
 

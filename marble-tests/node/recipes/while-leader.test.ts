@@ -2,10 +2,10 @@
 import { map, NEVER, of, startWith } from 'rxjs';
 import type { Observable } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { whileLeader } from '../../adapters/recipes/while-leader.js';
-import type { ReplicaStatus } from '../../adapters/replica/status.js';
-import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';
-import { marbles } from '../marbles.js';
+import { whileLeader } from '../../../adapters/node/recipes/while-leader.js';
+import type { ReplicaStatus } from '../../../adapters/node/replica/status.js';
+import { ReplicaCluster } from '../../../adapters/tools/testing/replica-cluster.js';
+import { marbles } from '../../marbles.js';
 
 const timing = { electionTimeoutMs: { minimum: 4, jitter: 8 }, heartbeatMs: 2 };
 const add = (sum: number, by: number) => ({ state: sum + by, result: sum + by });

@@ -6,16 +6,20 @@ import { deserialize, serialize } from 'node:v8';
 import { first, firstValueFrom, lastValueFrom, ReplaySubject } from 'rxjs';
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
-import { byteCodec } from '../../adapters/codec/values.js';
-import { memoryNetwork } from '../../adapters/network/memory-network.js';
-import { customReplica } from '../../adapters/reducer/custom-replica.js';
-import { observe } from '../../adapters/reducer/observe.js';
-import type { Replica, ReplicaBackup } from '../../adapters/reducer/replica.js';
-import { ConfigError, ReducerVersionError, replica } from '../../adapters/reducer/replica.js';
-import { diskStore } from '../../adapters/storage/disk/disk-store.js';
-import { seedStore } from '../../adapters/storage/index.js';
-import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import { freeAddresses } from '../free-addresses.js';
+import { byteCodec } from '../../../adapters/codec/values.js';
+import { memoryNetwork } from '../../../adapters/network/memory-network.js';
+import { customReplica } from '../../../adapters/node/reducer/custom-replica.js';
+import { observe } from '../../../adapters/node/reducer/observe.js';
+import type { Replica, ReplicaBackup } from '../../../adapters/node/reducer/replica.js';
+import {
+  ConfigError,
+  ReducerVersionError,
+  replica,
+} from '../../../adapters/node/reducer/replica.js';
+import { diskStore } from '../../../adapters/storage/disk/disk-store.js';
+import { seedStore } from '../../../adapters/storage/index.js';
+import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
+import { freeAddresses } from '../../free-addresses.js';
 
 type Bytes = Uint8Array;
 type Notes = readonly string[];

@@ -8,23 +8,23 @@ import type { Subscription } from 'rxjs';
 import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
-import type { Client, ClientOptions } from '../../adapters/reducer/client.js';
-import { client } from '../../adapters/reducer/client.js';
-import { valueCodec } from '../../adapters/codec/values.js';
-import type { WebSocketClass } from '../../adapters/rpc/connection.js';
-import { clientUrl } from '../../adapters/rpc/connection.js';
-import { rpcServer } from '../../adapters/rpc/server.js';
-import type { Failure } from '../../adapters/rpc/protocol.js';
+import type { Client, ClientOptions } from '../../../adapters/node/reducer/client.js';
+import { client } from '../../../adapters/node/reducer/client.js';
+import { valueCodec } from '../../../adapters/codec/values.js';
+import type { WebSocketClass } from '../../../adapters/node/rpc/connection.js';
+import { clientUrl } from '../../../adapters/node/rpc/connection.js';
+import { rpcServer } from '../../../adapters/node/rpc/server.js';
+import type { Failure } from '../../../adapters/node/rpc/protocol.js';
 import {
   CommandFailed,
   NotApplied,
   NotLeader,
   OutcomeUnknown,
   Overloaded,
-} from '../../adapters/state-machine/state-machine.js';
-import type { NodeAnswer, NodeRequest } from '../../adapters/replica/protocol.js';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import { freeAddresses } from '../free-addresses.js';
+} from '../../../adapters/state-machine/state-machine.js';
+import type { NodeAnswer, NodeRequest } from '../../../adapters/node/replica/protocol.js';
+import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
+import { freeAddresses } from '../../free-addresses.js';
 
 type Answer = NodeAnswer | Failure;
 

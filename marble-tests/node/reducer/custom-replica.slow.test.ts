@@ -4,22 +4,22 @@
  */
 import { firstValueFrom, NEVER, throwError } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { customReplica } from '../../adapters/reducer/custom-replica.js';
+import { customReplica } from '../../../adapters/node/reducer/custom-replica.js';
 import {
   CommandFailed,
   NotApplied,
   NotLeader,
   OutcomeUnknown,
   Overloaded,
-} from '../../adapters/state-machine/state-machine.js';
-import { memoryNetwork } from '../../adapters/network/memory-network.js';
-import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import { rememberedClients } from '../../adapters/replica/state/sessions.js';
-import { defaultMaxCommandBytes as maxCommandBytes } from '../../adapters/rpc/admission.js';
-import { replayNodes } from '../trace/replay.js';
+} from '../../../adapters/state-machine/state-machine.js';
+import { memoryNetwork } from '../../../adapters/network/memory-network.js';
+import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
+import { rememberedClients } from '../../../adapters/node/replica/state/sessions.js';
+import { defaultMaxCommandBytes as maxCommandBytes } from '../../../adapters/node/rpc/admission.js';
+import { replayNodes } from '../../trace/replay.js';
 import { ReplicaCluster } from '../replica/replica-cluster.js';
-import { ConfigError } from '../../lib/config.js';
-import { outcomeOf } from '../stepped-time.js';
+import { ConfigError } from '../../../lib/config.js';
+import { outcomeOf } from '../../stepped-time.js';
 
 interface Order {
   readonly add: string;

@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { filter, firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { clusterReport, formatReport } from '../../adapters/cli/status.js';
-import { observe } from '../../adapters/reducer/client.js';
-import type { WebSocketClass } from '../../adapters/rpc/connection.js';
-import type { Replica, ReplicaOptions } from '../../adapters/reducer/replica.js';
-import { replica } from '../../adapters/reducer/replica.js';
-import { freeAddresses } from '../free-addresses.js';
+import { clusterReport, formatReport } from '../../../adapters/tools/cli/cluster/status.js';
+import { observe } from '../../../adapters/node/reducer/client.js';
+import type { WebSocketClass } from '../../../adapters/node/rpc/connection.js';
+import type { Replica, ReplicaOptions } from '../../../adapters/node/reducer/replica.js';
+import { replica } from '../../../adapters/node/reducer/replica.js';
+import { freeAddresses } from '../../free-addresses.js';
 
 type Program = Pick<
   ReplicaOptions<number, number, number>,

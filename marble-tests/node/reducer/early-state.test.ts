@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { memoryNetwork } from '../../adapters/network/memory-network.js';
-import { customReplica } from '../../adapters/reducer/custom-replica.js';
-import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
+import { memoryNetwork } from '../../../adapters/network/memory-network.js';
+import { customReplica } from '../../../adapters/node/reducer/custom-replica.js';
+import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
 
 it('warns once if the program reads the state before stored data is loaded', async () => {
   const disk = new MemoryDisk<Uint8Array, Uint8Array>();

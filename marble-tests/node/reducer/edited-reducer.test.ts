@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { planRecovery } from '../../adapters/server/recovery.js';
-import { ReplayDiffers, replica } from '../../adapters/reducer/replica.js';
-import { freeAddresses } from '../free-addresses.js';
+import { planRecovery } from '../../../adapters/node/server/recovery.js';
+import { ReplayDiffers, replica } from '../../../adapters/node/reducer/replica.js';
+import { freeAddresses } from '../../free-addresses.js';
 
 it('at a restart and at a recovery', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'edited-reducer-'));

@@ -1,9 +1,9 @@
 /** The leader refuses commands that would not fit into the heap. */
 import { expect, it, vi } from 'vitest';
-import { textCodec, valueCodec } from '../../adapters/codec/values.js';
-import { codecsOf } from '../../adapters/reducer/codecs.js';
-import { heapLimit } from '../../adapters/state-machine/memory/heap-admission.js';
-import { ReducerMachine } from '../../adapters/reducer/machine.js';
+import { textCodec, valueCodec } from '../../../adapters/codec/values.js';
+import { codecsOf } from '../../../adapters/node/reducer/codecs.js';
+import { heapLimit } from '../../../adapters/state-machine/memory/heap-admission.js';
+import { ReducerMachine } from '../../../adapters/node/reducer/machine.js';
 import { admissionError } from '../replica/admission-error.js';
 
 /** `textCodec` has no estimate, so its commands count by their length. */

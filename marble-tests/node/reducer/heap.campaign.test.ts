@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { build } from 'esbuild';
 import { expect, it } from 'vitest';
-import { oldGenerationLimit } from '../../adapters/state-machine/memory/heap.js';
-import { freeAddresses } from '../free-addresses.js';
+import { oldGenerationLimit } from '../../../adapters/state-machine/memory/heap.js';
+import { freeAddresses } from '../../free-addresses.js';
 
 /** A compiler thread can keep garbage alive. */
 const measuring = '--expose-gc --single-threaded';

@@ -3,11 +3,11 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { StateLimit } from '../../adapters/reducer/memory/state-limit.js';
-import { StateSize } from '../../adapters/state-machine/memory/state-size.js';
-import type { Replica } from '../../adapters/reducer/replica.js';
-import { replica, StateFull } from '../../adapters/reducer/replica.js';
-import { freeAddresses } from '../free-addresses.js';
+import { StateLimit } from '../../../adapters/node/reducer/memory/state-limit.js';
+import { StateSize } from '../../../adapters/state-machine/memory/state-size.js';
+import type { Replica } from '../../../adapters/node/reducer/replica.js';
+import { replica, StateFull } from '../../../adapters/node/reducer/replica.js';
+import { freeAddresses } from '../../free-addresses.js';
 
 type List = Replica<unknown[], unknown, null>;
 

@@ -8,16 +8,20 @@ import type { Observable, Subscription } from 'rxjs';
 import { asyncScheduler, map } from 'rxjs';
 import type { Context } from 'rxjs-marbles';
 import { describe, expect, it } from 'vitest';
-import { encodePieces } from '../../adapters/codec/pieces.js';
-import { StateDigest } from '../../adapters/codec/state-digest.js';
-import { valueCodec } from '../../adapters/codec/values.js';
-import type { WebSocketLike, WebSocketClass } from '../../adapters/rpc/connection.js';
-import { decodeRequests, encodeAnswer } from '../../adapters/rpc/protocol.js';
-import type { Observed } from '../../adapters/reducer/observe.js';
-import { observe } from '../../adapters/reducer/observe.js';
-import type { EntriesUpdate, NodeAnswer, NodeRequest } from '../../adapters/replica/protocol.js';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import { marbles } from '../marbles.js';
+import { encodePieces } from '../../../adapters/codec/pieces.js';
+import { StateDigest } from '../../../adapters/codec/state-digest.js';
+import { valueCodec } from '../../../adapters/codec/values.js';
+import type { WebSocketLike, WebSocketClass } from '../../../adapters/node/rpc/connection.js';
+import { decodeRequests, encodeAnswer } from '../../../adapters/node/rpc/protocol.js';
+import type { Observed } from '../../../adapters/node/reducer/observe.js';
+import { observe } from '../../../adapters/node/reducer/observe.js';
+import type {
+  EntriesUpdate,
+  NodeAnswer,
+  NodeRequest,
+} from '../../../adapters/node/replica/protocol.js';
+import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
+import { marbles } from '../../marbles.js';
 
 type Update = NodeAnswer | 'open';
 

@@ -5,16 +5,16 @@ import { join } from 'node:path';
 import { filter, finalize, firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import type { WebSocketClass } from '../../adapters/rpc/connection.js';
-import { SocketConnection, webDialer } from '../../adapters/rpc/connection.js';
-import { keyValueClient } from '../../adapters/key-value/client.js';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import type { CommandPosition } from '../../adapters/state-machine/state-machine.js';
-import type { ObserveOptions, ObserverStatus } from '../../adapters/reducer/observe.js';
-import { observe } from '../../adapters/reducer/observe.js';
-import type { Replica } from '../../adapters/reducer/replica.js';
-import { replica } from '../../adapters/reducer/replica.js';
-import { freeAddresses } from '../free-addresses.js';
+import type { WebSocketClass } from '../../../adapters/node/rpc/connection.js';
+import { SocketConnection, webDialer } from '../../../adapters/node/rpc/connection.js';
+import { keyValueClient } from '../../../adapters/data/key-value/client.js';
+import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
+import type { CommandPosition } from '../../../adapters/state-machine/state-machine.js';
+import type { ObserveOptions, ObserverStatus } from '../../../adapters/node/reducer/observe.js';
+import { observe } from '../../../adapters/node/reducer/observe.js';
+import type { Replica } from '../../../adapters/node/reducer/replica.js';
+import { replica } from '../../../adapters/node/reducer/replica.js';
+import { freeAddresses } from '../../free-addresses.js';
 
 interface State {
   readonly words: readonly string[];

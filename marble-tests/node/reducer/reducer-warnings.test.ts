@@ -1,9 +1,9 @@
 /** Warnings about a reducer that copies a large state, or differs between nodes. */
 import { OrderedMap } from 'immutable';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { SlowReducerWarning } from '../../adapters/reducer/checks/slow-reducer.js';
-import { codecsOf } from '../../adapters/reducer/codecs.js';
-import { ReducerMachine } from '../../adapters/reducer/machine.js';
+import { SlowReducerWarning } from '../../../adapters/node/reducer/checks/slow-reducer.js';
+import { codecsOf } from '../../../adapters/node/reducer/codecs.js';
+import { ReducerMachine } from '../../../adapters/node/reducer/machine.js';
 
 /** The warnings after commands that took so long. */
 function warningsAfter(times: readonly number[], state: unknown): readonly string[] {

@@ -1,15 +1,18 @@
 /** Comparisons of two reducers on a log. */
 import { describe, expect, it } from 'vitest';
-import { codecsOf } from '../../adapters/reducer/codecs.js';
-import type { LogEntries } from '../../lib/entries.js';
-import { appendEntries, emptyEntries, positionedEntries } from '../../lib/entries.js';
-import { formatRehearsal } from '../../adapters/cli/rehearse-command.js';
-import type { LogItem } from '../../adapters/replica/requests/command-log.js';
-import { packBatch } from '../../adapters/replica/requests/command-log.js';
-import { ReducerMachine } from '../../adapters/reducer/machine.js';
-import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
-import type { Rehearsal, RehearsalOptions } from '../../adapters/reducer/checks/rehearsal.js';
-import { rehearse } from '../../adapters/reducer/checks/rehearsal.js';
+import { codecsOf } from '../../../adapters/node/reducer/codecs.js';
+import type { LogEntries } from '../../../lib/entries.js';
+import { appendEntries, emptyEntries, positionedEntries } from '../../../lib/entries.js';
+import { formatRehearsal } from '../../../adapters/tools/cli/rehearse/rehearse-command.js';
+import type { LogItem } from '../../../adapters/node/replica/requests/command-log.js';
+import { packBatch } from '../../../adapters/node/replica/requests/command-log.js';
+import { ReducerMachine } from '../../../adapters/node/reducer/machine.js';
+import { ReplicatedState } from '../../../adapters/node/replica/state/replicated-state.js';
+import type {
+  Rehearsal,
+  RehearsalOptions,
+} from '../../../adapters/node/reducer/checks/rehearsal.js';
+import { rehearse } from '../../../adapters/node/reducer/checks/rehearsal.js';
 
 type Sum = (sum: number, by: number) => { readonly state: number; readonly result: unknown };
 const add: Sum = (sum, by) => ({ state: sum + by, result: null });

@@ -1,9 +1,9 @@
 /** A restarted node compares its replay with what it applied before. */
 import { lastValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { ReplicaClusterOptions } from '../../adapters/testing/replica-cluster.js';
+import type { ReplicaClusterOptions } from '../../../adapters/tools/testing/replica-cluster.js';
 import { ReplicaCluster } from '../replica/replica-cluster.js';
-import { outcomeOf } from '../stepped-time.js';
+import { outcomeOf } from '../../stepped-time.js';
 
 type Sold = readonly unknown[];
 type Program = Partial<ReplicaClusterOptions<Sold, number, unknown>>;

@@ -1,10 +1,10 @@
 /** A replica and its client refuse a command that would arrive changed. */
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import type { WebSocket } from 'ws';
-import { client } from '../../adapters/reducer/client.js';
-import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';
-import { changedByJson, json, keptByJson, refusedByDefault } from '../codec/commands.js';
-import { outcomeOf } from '../stepped-time.js';
+import { client } from '../../../adapters/node/reducer/client.js';
+import { ReplicaCluster } from '../../../adapters/tools/testing/replica-cluster.js';
+import { changedByJson, json, keptByJson, refusedByDefault } from '../../codec/commands.js';
+import { outcomeOf } from '../../stepped-time.js';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -1,6 +1,6 @@
 /** Records of a similar length differ in memory by their keys. The figures are from real heaps. */
 import { expect, it } from 'vitest';
-import { Tally } from '../../adapters/state-machine/memory/state-bytes.js';
+import { Tally } from '../../../adapters/state-machine/memory/state-bytes.js';
 
 const length = 20_000;
 

@@ -1,7 +1,7 @@
 /** The budget of a reducer counts its own state, not the other memory of the program. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { fits } from '../../adapters/state-machine/memory/budget.js';
-import { StateSize } from '../../adapters/state-machine/memory/state-size.js';
+import { fits } from '../../../adapters/state-machine/memory/budget.js';
+import { StateSize } from '../../../adapters/state-machine/memory/state-size.js';
 
 /** Each takes 1 MB. */
 const text = 'x'.repeat(1e6);

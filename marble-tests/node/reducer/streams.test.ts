@@ -2,12 +2,12 @@
 import type { Observable } from 'rxjs';
 import { distinctUntilChanged, map, mergeMap, onErrorResumeNext, timer } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { valueCodec } from '../../adapters/codec/values.js';
-import type { AppliedEvent } from '../../adapters/reducer/custom-replica.js';
-import { ReplicaCluster } from '../../adapters/testing/index.js';
-import { selectLeader, selectStatus } from '../../lib/index.js';
-import { marbles } from '../marbles.js';
-import { outcomeOf } from '../stepped-time.js';
+import { valueCodec } from '../../../adapters/codec/values.js';
+import type { AppliedEvent } from '../../../adapters/node/reducer/custom-replica.js';
+import { ReplicaCluster } from '../../../adapters/tools/testing/index.js';
+import { selectLeader, selectStatus } from '../../../lib/index.js';
+import { marbles } from '../../marbles.js';
+import { outcomeOf } from '../../stepped-time.js';
 
 type Event = AppliedEvent<string, string, number>;
 type Cluster = ReplicaCluster<string, string, number>;

@@ -12,12 +12,12 @@ import {
   timer,
 } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { subjectChannel } from '../../adapters/network/channel/channel-network.js';
-import { jobs, removeJob } from '../../adapters/recipes/jobs.js';
-import type { Replica } from '../../adapters/reducer/options.js';
-import { room } from '../../adapters/room/room.js';
-import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import { diagram, ReplicaCluster } from '../../adapters/testing/index.js';
+import { subjectChannel } from '../../../adapters/network/channel/channel-network.js';
+import { jobs, removeJob } from '../../../adapters/node/recipes/jobs.js';
+import type { Replica } from '../../../adapters/node/reducer/options.js';
+import { room } from '../../../adapters/node/room/room.js';
+import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
+import { diagram, ReplicaCluster } from '../../../adapters/tools/testing/index.js';
 
 /** Each version answers with its number, and with all commands so far. */
 const rules = (version: number) => ({

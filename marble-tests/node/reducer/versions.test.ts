@@ -1,9 +1,12 @@
 /** A reducer that changes while the cluster runs: every entry keeps the version of its place. */
 import { filter, firstValueFrom, lastValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { CommandFailed, ReducerVersionError } from '../../adapters/reducer/custom-replica.js';
+import {
+  CommandFailed,
+  ReducerVersionError,
+} from '../../../adapters/node/reducer/custom-replica.js';
 import { ReplicaCluster } from '../replica/replica-cluster.js';
-import { outcomeOf } from '../stepped-time.js';
+import { outcomeOf } from '../../stepped-time.js';
 
 type Sum = number | { readonly sum: number; readonly bonus: number };
 type Command = number | 'double';

@@ -8,8 +8,8 @@ import type { Subscription } from 'rxjs';
 import { onTestFinished, vi } from 'vitest';
 import type { ClientOptions } from 'ws';
 import { WebSocket } from 'ws';
-import type { RelayEvent, RelayOptions } from '../../adapters/relay/relay.js';
-import { relay } from '../../adapters/relay/relay.js';
+import type { RelayEvent, RelayOptions } from '../../../adapters/node/relay/relay.js';
+import { relay } from '../../../adapters/node/relay/relay.js';
 
 export function until(holds: () => boolean): Promise<unknown> {
   return vi.waitUntil(holds, { timeout: 60_000, interval: 2 });

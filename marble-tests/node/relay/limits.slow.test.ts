@@ -4,8 +4,8 @@ import type { Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import type { RelayLimits } from '../../adapters/relay/relay.js';
-import { advance } from '../stepped-time.js';
+import type { RelayLimits } from '../../../adapters/node/relay/relay.js';
+import { advance } from '../../stepped-time.js';
 import type { Client } from './clients.js';
 import { TestRelay, until } from './clients.js';
 

@@ -2,12 +2,12 @@
 import type { Observable } from 'rxjs';
 import { asyncScheduler, Subject, VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { refusalLines } from '../../adapters/cli/relay-command.js';
-import type { RelayEvent, RelayRefusalReason } from '../../adapters/relay/events.js';
-import { isAllowedOrigin } from '../../adapters/relay/origins.js';
-import { Buffers, Outbox } from '../../adapters/relay/outbox.js';
-import { Pace } from '../../adapters/relay/pace.js';
-import { marbles } from '../marbles.js';
+import { refusalLines } from '../../../adapters/tools/cli/serve/relay-command.js';
+import type { RelayEvent, RelayRefusalReason } from '../../../adapters/node/relay/events.js';
+import { isAllowedOrigin } from '../../../adapters/node/relay/origins.js';
+import { Buffers, Outbox } from '../../../adapters/node/relay/outbox.js';
+import { Pace } from '../../../adapters/node/relay/pace.js';
+import { marbles } from '../../marbles.js';
 
 describe('the pace of a room, at a byte per millisecond', () => {
   /** f: a full allowance. Digits: bytes. x: the sender leaves. p, r: it is paused, or resumed. */

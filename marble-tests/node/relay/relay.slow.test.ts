@@ -10,11 +10,11 @@ import { firstValueFrom, lastValueFrom, VirtualTimeScheduler } from 'rxjs';
 import { webSocket } from 'rxjs/webSocket';
 import { describe, expect, it } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
-import { acceptPeers } from '../../adapters/network/websocket/websocket-network.js';
-import type { Admission, RelayOptions } from '../../adapters/relay/relay.js';
-import { ConfigError, ListenError, relay } from '../../adapters/relay/relay.js';
-import { freeAddresses } from '../free-addresses.js';
-import { advance } from '../stepped-time.js';
+import { acceptPeers } from '../../../adapters/network/websocket/websocket-network.js';
+import type { Admission, RelayOptions } from '../../../adapters/node/relay/relay.js';
+import { ConfigError, ListenError, relay } from '../../../adapters/node/relay/relay.js';
+import { freeAddresses } from '../../free-addresses.js';
+import { advance } from '../../stepped-time.js';
 import { answer, Client, join, TestRelay, until, userServer } from './clients.js';
 
 describe('forwarding', () => {

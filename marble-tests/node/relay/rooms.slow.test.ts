@@ -7,14 +7,14 @@ import type { Observable, Subscription } from 'rxjs';
 import { firstValueFrom, ReplaySubject } from 'rxjs';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
-import { webSocketChannel } from '../../adapters/network/channel/channel-network.js';
-import type { PeerChannel } from '../../adapters/network/channel/options.js';
-import type { RelayEvent } from '../../adapters/relay/relay.js';
-import type { Room } from '../../adapters/room/room.js';
-import { room } from '../../adapters/room/room.js';
-import { memoryStore } from '../../adapters/storage/memory-store.js';
-import { freeAddresses } from '../free-addresses.js';
-import { Snippets } from '../snippets.js';
+import { webSocketChannel } from '../../../adapters/network/channel/channel-network.js';
+import type { PeerChannel } from '../../../adapters/network/channel/options.js';
+import type { RelayEvent } from '../../../adapters/node/relay/relay.js';
+import type { Room } from '../../../adapters/node/room/room.js';
+import { room } from '../../../adapters/node/room/room.js';
+import { memoryStore } from '../../../adapters/storage/memory-store.js';
+import { freeAddresses } from '../../free-addresses.js';
+import { Snippets } from '../../snippets.js';
 import { answer, join, TestRelay, userServer } from './clients.js';
 
 type Notes = Room<string, string, number>;
@@ -47,7 +47,7 @@ it('a guest joins a room of 4 MB', async () => {
 });
 
 describe('the relay of the example', () => {
-  const file = '../../examples/tabs/relay.mjs';
+  const file = '../../../examples/tabs/relay.mjs';
 
   it('serves a room, and only the pages of its origins', async () => {
     type Module = { relay: (where: object, origins: string[]) => void };

@@ -1,17 +1,17 @@
 /** The addresses of nodes: from the log, from the options, and from other nodes. */
 import { describe, expect, it } from 'vitest';
-import { codecsOf } from '../../adapters/reducer/codecs.js';
-import type { AddressBookOptions } from '../../adapters/replica/duties/address-book.js';
-import { AddressBook } from '../../adapters/replica/duties/address-book.js';
-import { ReducerMachine } from '../../adapters/reducer/machine.js';
-import type { MemberAddress } from '../../adapters/replica/requests/command-log.js';
-import { packBatch } from '../../adapters/replica/requests/command-log.js';
-import { ReplicaNode } from '../../adapters/replica/replica-node.js';
-import { addressBookOf } from '../../adapters/server/addresses.js';
-import type { NodeStatus } from '../../adapters/replica/protocol.js';
-import { entriesOf } from '../../lib/entries.js';
-import type { LogEntries } from '../../lib/index.js';
-import { origin } from '../../lib/position.js';
+import { codecsOf } from '../../../adapters/node/reducer/codecs.js';
+import type { AddressBookOptions } from '../../../adapters/node/replica/duties/address-book.js';
+import { AddressBook } from '../../../adapters/node/replica/duties/address-book.js';
+import { ReducerMachine } from '../../../adapters/node/reducer/machine.js';
+import type { MemberAddress } from '../../../adapters/node/replica/requests/command-log.js';
+import { packBatch } from '../../../adapters/node/replica/requests/command-log.js';
+import { ReplicaNode } from '../../../adapters/node/replica/replica-node.js';
+import { addressBookOf } from '../../../adapters/node/server/addresses.js';
+import type { NodeStatus } from '../../../adapters/node/replica/protocol.js';
+import { entriesOf } from '../../../lib/entries.js';
+import type { LogEntries } from '../../../lib/index.js';
+import { origin } from '../../../lib/position.js';
 
 const at = (port: number): string => `127.0.0.1:${port}`;
 const address = (id: string, port: number): MemberAddress => ({ id, address: at(port) });

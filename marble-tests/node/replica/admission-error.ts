@@ -1,6 +1,6 @@
 import { noop } from 'rxjs';
 import { expect } from 'vitest';
-import type { StoreAdmission } from '../../adapters/key-value/admission.js';
+import type { StoreAdmission } from '../../../adapters/data/key-value/admission.js';
 
 /** The name and message of the error that refuses a command. Null: the command is now pending. */
 export function admissionError(

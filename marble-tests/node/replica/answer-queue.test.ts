@@ -1,8 +1,8 @@
 /** An AnswerQueue behaves like a Map whose oldest key is deleted. */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import type { Answer } from '../../adapters/replica/state/answer-queue.js';
-import { AnswerQueue } from '../../adapters/replica/state/answer-queue.js';
+import type { Answer } from '../../../adapters/node/replica/state/answer-queue.js';
+import { AnswerQueue } from '../../../adapters/node/replica/state/answer-queue.js';
 
 it('finds and lists the same answers as a Map, with numbers in any order', async () => {
   const step = fc.tuple(fc.constantFrom('add', 'add', 'find', 'removeFirst'), fc.nat(8));

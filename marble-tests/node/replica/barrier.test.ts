@@ -1,8 +1,8 @@
 /** A starting node gives up on a barrier, and may then take part with its vote. */
 import { from, map } from 'rxjs';
 import { it } from 'vitest';
-import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';
-import { marbles } from '../marbles.js';
+import { ReplicaCluster } from '../../../adapters/tools/testing/replica-cluster.js';
+import { marbles } from '../../marbles.js';
 
 it(
   'a request for a barrier does not wait for a leader',

@@ -1,12 +1,15 @@
 /** The commands that a busy program sends at one go are one request, with an outcome for each. */
 import { asapScheduler, filter, firstValueFrom, observeOn, pipe } from 'rxjs';
 import { assert, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { memoryNetwork } from '../../adapters/network/memory-network.js';
-import type { CustomReplicaOptions, RequestError } from '../../adapters/reducer/custom-replica.js';
-import { customReplica } from '../../adapters/reducer/custom-replica.js';
-import type { NodeOptions } from '../../adapters/replica/options.js';
-import { ReplicaNode } from '../../adapters/replica/replica-node.js';
-import { memoryStore } from '../../adapters/storage/memory-store.js';
+import { memoryNetwork } from '../../../adapters/network/memory-network.js';
+import type {
+  CustomReplicaOptions,
+  RequestError,
+} from '../../../adapters/node/reducer/custom-replica.js';
+import { customReplica } from '../../../adapters/node/reducer/custom-replica.js';
+import type { NodeOptions } from '../../../adapters/node/replica/options.js';
+import { ReplicaNode } from '../../../adapters/node/replica/replica-node.js';
+import { memoryStore } from '../../../adapters/storage/memory-store.js';
 
 type List = readonly number[];
 type Options = Partial<CustomReplicaOptions<List, number, number> & Pick<NodeOptions, 'onRequest'>>;

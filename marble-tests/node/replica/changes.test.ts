@@ -1,9 +1,9 @@
 /** A node sends changes only while it is up to date. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { Overloaded } from '../../adapters/errors.js';
-import { RecentCommands } from '../../adapters/replica/recent-commands.js';
-import type { ChangeSource } from '../../adapters/replica/requests/changes.js';
-import { streamChanges } from '../../adapters/replica/requests/changes.js';
+import { Overloaded } from '../../../adapters/errors.js';
+import { RecentCommands } from '../../../adapters/node/replica/recent-commands.js';
+import type { ChangeSource } from '../../../adapters/node/replica/requests/changes.js';
+import { streamChanges } from '../../../adapters/node/replica/requests/changes.js';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

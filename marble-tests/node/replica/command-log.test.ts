@@ -2,14 +2,14 @@
 import * as fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
-import { DecodeError } from '../../adapters/codec/values.js';
-import type { LogItem } from '../../adapters/replica/requests/command-log.js';
+import { DecodeError } from '../../../adapters/codec/values.js';
+import type { LogItem } from '../../../adapters/node/replica/requests/command-log.js';
 import {
   mayHaveAddresses,
   packBatch,
   sizeOfItem,
   unpackBatch,
-} from '../../adapters/replica/requests/command-log.js';
+} from '../../../adapters/node/replica/requests/command-log.js';
 
 const runs = { numRuns: 200 };
 const packr = new Packr({ useRecords: false });

@@ -9,8 +9,8 @@
 import type { Observable } from 'rxjs';
 import { filter, ignoreElements, merge, NEVER, Subject, VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { batchCommitNotifications } from '../../adapters/replica/operators/commit-batching.js';
-import { raft } from '../../lib/raft.js';
+import { batchCommitNotifications } from '../../../adapters/node/replica/operators/commit-batching.js';
+import { raft } from '../../../lib/raft.js';
 import {
   at,
   broadcast,
@@ -29,9 +29,9 @@ import {
   send,
   timedOut,
   vote,
-} from '../lib/alphabet.js';
-import type { TestInput, TestAction } from '../lib/alphabet.js';
-import { marbles } from '../marbles.js';
+} from '../../lib/alphabet.js';
+import type { TestInput, TestAction } from '../../lib/alphabet.js';
+import { marbles } from '../../marbles.js';
 
 const to = ['b', 'c'];
 const update = (commit: number): TestAction =>

@@ -1,9 +1,9 @@
 import { Subject } from 'rxjs';
 import { expect, it, vi } from 'vitest';
-import { customReplica } from '../../adapters/reducer/custom-replica.js';
-import { memoryStore } from '../../adapters/storage/memory-store.js';
-import { emptyEntries } from '../../lib/entries.js';
-import type { NetworkInput } from '../../lib/input.js';
+import { customReplica } from '../../../adapters/node/reducer/custom-replica.js';
+import { memoryStore } from '../../../adapters/storage/memory-store.js';
+import { emptyEntries } from '../../../lib/entries.js';
+import type { NetworkInput } from '../../../lib/input.js';
 
 it('a custom replica warns once of a second leader in its term', async () => {
   const input$ = new Subject<NetworkInput<Uint8Array, Uint8Array>>();

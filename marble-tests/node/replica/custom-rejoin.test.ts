@@ -2,17 +2,17 @@
 import type { Observable } from 'rxjs';
 import { concat, distinctUntilChanged, filter, ignoreElements, map, mergeMap, NEVER } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { inlineSnapshots } from '../../adapters/codec/snapshot-store.js';
-import { packBatch } from '../../adapters/replica/requests/command-log.js';
-import { guardReplacedStores } from '../../adapters/replica/start/replaced-stores.js';
-import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import type { ReplicaClusterOptions } from '../../adapters/testing/index.js';
-import { ReplicaCluster as DiagramCluster } from '../../adapters/testing/index.js';
-import { emptyEntries } from '../../lib/entries.js';
-import type { Message } from '../../lib/message.js';
-import { origin } from '../../lib/position.js';
-import { marbles } from '../marbles.js';
-import { outcomeOf, pass } from '../stepped-time.js';
+import { inlineSnapshots } from '../../../adapters/codec/snapshot-store.js';
+import { packBatch } from '../../../adapters/node/replica/requests/command-log.js';
+import { guardReplacedStores } from '../../../adapters/node/replica/start/replaced-stores.js';
+import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
+import type { ReplicaClusterOptions } from '../../../adapters/tools/testing/index.js';
+import { ReplicaCluster as DiagramCluster } from '../../../adapters/tools/testing/index.js';
+import { emptyEntries } from '../../../lib/entries.js';
+import type { Message } from '../../../lib/message.js';
+import { origin } from '../../../lib/position.js';
+import { marbles } from '../../marbles.js';
+import { outcomeOf, pass } from '../../stepped-time.js';
 import { ReplicaCluster } from './replica-cluster.js';
 
 type Bytes = Uint8Array;

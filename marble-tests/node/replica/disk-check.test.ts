@@ -1,13 +1,13 @@
 /** The start rules within one node. `deployment/disk-check.test.ts` runs them in clusters. */
 import { NEVER, ReplaySubject, Subject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { inlineSnapshots } from '../../adapters/codec/snapshot-store.js';
-import type { DiskCheckOptions } from '../../adapters/replica/start/disk-check.js';
-import { DiskCheck } from '../../adapters/replica/start/disk-check.js';
-import type { StartStore } from '../../adapters/replica/start/start-store.js';
-import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import { reply } from '../../adapters/testing/alphabet.js';
-import { clusterOf, toDemoted } from '../../lib/cluster-config.js';
+import { inlineSnapshots } from '../../../adapters/codec/snapshot-store.js';
+import type { DiskCheckOptions } from '../../../adapters/node/replica/start/disk-check.js';
+import { DiskCheck } from '../../../adapters/node/replica/start/disk-check.js';
+import type { StartStore } from '../../../adapters/node/replica/start/start-store.js';
+import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
+import { reply } from '../../../adapters/tools/testing/alphabet.js';
+import { clusterOf, toDemoted } from '../../../lib/cluster-config.js';
 
 const config = clusterOf(['a', 'b', 'c']);
 const startOfC = { id: 'c', address: 'c:1', run: 1, generation: 6000 };

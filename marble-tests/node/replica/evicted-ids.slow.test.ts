@@ -1,15 +1,19 @@
 /** A request id outlasts the limits of the session table by ten minutes. */
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { pack } from '../../adapters/codec/message-pack.js';
-import { DecodeError, valueCodec } from '../../adapters/codec/values.js';
-import { CommandFailed, OutcomeUnknown, Overloaded } from '../../adapters/errors.js';
-import { parseRequestId, RequestIds } from '../../adapters/replica/requests/command-log.js';
-import { ageStepMs, evictedBytes, EvictedIds } from '../../adapters/replica/state/evicted-ids.js';
-import { rememberedClients, SessionTable } from '../../adapters/replica/state/sessions.js';
-import { encodeCommand } from '../../adapters/store/index.js';
-import { KeyValueCluster } from '../../adapters/testing/key-value-cluster.js';
-import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';
-import { outcomeOf, pass, settle } from '../stepped-time.js';
+import { pack } from '../../../adapters/codec/message-pack.js';
+import { DecodeError, valueCodec } from '../../../adapters/codec/values.js';
+import { CommandFailed, OutcomeUnknown, Overloaded } from '../../../adapters/errors.js';
+import { parseRequestId, RequestIds } from '../../../adapters/node/replica/requests/command-log.js';
+import {
+  ageStepMs,
+  evictedBytes,
+  EvictedIds,
+} from '../../../adapters/node/replica/state/evicted-ids.js';
+import { rememberedClients, SessionTable } from '../../../adapters/node/replica/state/sessions.js';
+import { encodeCommand } from '../../../adapters/data/store/index.js';
+import { KeyValueCluster } from '../../../adapters/tools/testing/key-value-cluster.js';
+import { ReplicaCluster } from '../../../adapters/tools/testing/replica-cluster.js';
+import { outcomeOf, pass, settle } from '../../stepped-time.js';
 
 const minuteMs = 60_000;
 const megabyte = 1 << 20;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { abilities, lacking } from '../../adapters/replica/formats.js';
-import type { NodeStatus } from '../../adapters/replica/node-status.js';
+import { abilities, lacking } from '../../../adapters/node/replica/formats.js';
+import type { NodeStatus } from '../../../adapters/node/replica/node-status.js';
 
 it('a member that does not answer holds a new format back, as an older member does', () => {
   const members = new Map([

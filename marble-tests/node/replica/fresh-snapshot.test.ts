@@ -1,12 +1,12 @@
 /** What a leader on disk sends to a member that has to load all data, and the log that it keeps. */
 import { ignoreElements, merge, Subject, tap } from 'rxjs';
 import { expect, it } from 'vitest';
-import { withFreshSnapshots } from '../../adapters/replica/file/fresh-snapshot.js';
-import { trailingLog } from '../../adapters/replica/file/log-limits.js';
-import type { NetworkAction } from '../../lib/action.js';
-import type { NetworkInput } from '../../lib/input.js';
-import type { TestAction, TestInput } from '../lib/alphabet.js';
-import { at, broadcast, call, received, reply, send, snapshotAt } from '../lib/alphabet.js';
+import { withFreshSnapshots } from '../../../adapters/node/replica/file/fresh-snapshot.js';
+import { trailingLog } from '../../../adapters/node/replica/file/log-limits.js';
+import type { NetworkAction } from '../../../lib/action.js';
+import type { NetworkInput } from '../../../lib/input.js';
+import type { TestAction, TestInput } from '../../lib/alphabet.js';
+import { at, broadcast, call, received, reply, send, snapshotAt } from '../../lib/alphabet.js';
 
 const install = { type: 'installSnapshot', term: 1, snapshot: snapshotAt(at(1, 5)) } as const;
 const later = call('a', 1, { prev: at(1, 7), terms: [1] });

@@ -1,9 +1,13 @@
 /** Which voters a node reports as behind or unreachable. */
 import { expect, it } from 'vitest';
-import { HealthTracker, maxLagHeartbeats, maxRefusals } from '../../adapters/replica/health.js';
-import type { Role } from '../../lib/action.js';
-import { clusterOf, toJointConsensus } from '../../lib/cluster-config.js';
-import type { AppendEntriesReply } from '../../lib/message.js';
+import {
+  HealthTracker,
+  maxLagHeartbeats,
+  maxRefusals,
+} from '../../../adapters/node/replica/health.js';
+import type { Role } from '../../../lib/action.js';
+import { clusterOf, toJointConsensus } from '../../../lib/cluster-config.js';
+import type { AppendEntriesReply } from '../../../lib/message.js';
 
 const config = clusterOf(['a', 'b']);
 

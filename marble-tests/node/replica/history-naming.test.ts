@@ -1,16 +1,16 @@
 /** When a leader logs the identity of its history. */
 import { asyncScheduler } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { keyValueMachine } from '../../adapters/key-value/machine.js';
-import { clusterOf } from '../../lib/cluster-config.js';
-import type { LogEntries } from '../../lib/entries.js';
-import { appendEntries, emptyEntries } from '../../lib/entries.js';
-import { Store } from '../../adapters/store/store.js';
-import { StatusTracker } from '../../adapters/replica/status.js';
-import type { NodeStatus } from '../../adapters/replica/protocol.js';
-import { HistoryNaming } from '../../adapters/replica/duties/history-naming.js';
-import { historyNote } from '../../adapters/replica/state/notes.js';
-import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
+import { keyValueMachine } from '../../../adapters/data/key-value/machine.js';
+import { clusterOf } from '../../../lib/cluster-config.js';
+import type { LogEntries } from '../../../lib/entries.js';
+import { appendEntries, emptyEntries } from '../../../lib/entries.js';
+import { Store } from '../../../adapters/data/store/store.js';
+import { StatusTracker } from '../../../adapters/node/replica/status.js';
+import type { NodeStatus } from '../../../adapters/node/replica/protocol.js';
+import { HistoryNaming } from '../../../adapters/node/replica/duties/history-naming.js';
+import { historyNote } from '../../../adapters/node/replica/state/notes.js';
+import { ReplicatedState } from '../../../adapters/node/replica/state/replicated-state.js';
 
 const noBatch: LogEntries<string> = emptyEntries({ term: 1, index: 2 });
 const batch = appendEntries(noBatch, { type: 'command', command: 'x' });

@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 
-const folder = fileURLToPath(new URL('../../adapters/replica', import.meta.url));
+const folder = fileURLToPath(new URL('../../../adapters/node/replica', import.meta.url));
 
 it('the files of replica/ have no import cycle, not even of types', () => {
   const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { KnownDisks } from '../../adapters/replica/start/known-disks.js';
+import { KnownDisks } from '../../../adapters/node/replica/start/known-disks.js';
 
 it('saves a late acknowledgement without another write, and nothing for a heartbeat', () => {
   const disks = new KnownDisks();

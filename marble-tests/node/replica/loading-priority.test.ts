@@ -1,8 +1,8 @@
 /** A node has priority 0 while its state machine is loading. */
 import { expect, it } from 'vitest';
-import { LoadingPriority } from '../../adapters/replica/duties/loading-priority.js';
-import type { Action, Priority } from '../../lib/index.js';
-import { clusterOf, emptyEntries } from '../../lib/index.js';
+import { LoadingPriority } from '../../../adapters/node/replica/duties/loading-priority.js';
+import type { Action, Priority } from '../../../lib/index.js';
+import { clusterOf, emptyEntries } from '../../../lib/index.js';
 
 const entriesUpTo = (index: number) => emptyEntries({ term: 1, index });
 

@@ -1,14 +1,14 @@
 /** The node runs a machine that it has never seen, with its duties in any order. */
 import { expect, it, onTestFinished } from 'vitest';
-import { textCodec } from '../../adapters/codec/values.js';
-import { ClusterClient } from '../../adapters/replica/cluster-client.js';
-import { handleOf } from '../../adapters/replica/handle.js';
-import type { NodeAnswer } from '../../adapters/replica/protocol.js';
-import { nodeDialer } from '../../adapters/rpc/node-connection.js';
-import type { Failure } from '../../adapters/rpc/protocol.js';
-import { HostedNode } from '../../adapters/server/host.js';
-import { newFolder } from '../app/served.js';
-import { freeAddresses } from '../free-addresses.js';
+import { textCodec } from '../../../adapters/codec/values.js';
+import { ClusterClient } from '../../../adapters/node/replica/cluster-client.js';
+import { handleOf } from '../../../adapters/node/replica/handle.js';
+import type { NodeAnswer } from '../../../adapters/node/replica/protocol.js';
+import { nodeDialer } from '../../../adapters/node/rpc/node-connection.js';
+import type { Failure } from '../../../adapters/node/rpc/protocol.js';
+import { HostedNode } from '../../../adapters/node/server/host.js';
+import { newFolder } from '../../data/app/served.js';
+import { freeAddresses } from '../../free-addresses.js';
 import { shuffleDuties } from './shuffled-duties.js';
 import { toyMachine } from './toy-machine.js';
 

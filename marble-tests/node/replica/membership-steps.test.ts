@@ -1,14 +1,14 @@
 /** The steps of a membership change (§6), on a leader with a fake log. */
 import { BehaviorSubject, Subject } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { ChangeRefused, NotLeader, OutcomeUnknown, Refused } from '../../adapters/errors.js';
-import type { MemberAddress } from '../../adapters/replica/requests/command-log.js';
-import { MembershipChanger } from '../../adapters/replica/duties/membership.js';
-import type { CurrentConfig } from '../../adapters/replica/status.js';
-import type { MembershipChange, NodeStatus } from '../../adapters/replica/protocol.js';
-import { clusterOf, isJointConsensus, toFinalConfig } from '../../lib/cluster-config.js';
-import type { ClusterConfig } from '../../lib/index.js';
-import type { LogPosition } from '../../lib/position.js';
+import { ChangeRefused, NotLeader, OutcomeUnknown, Refused } from '../../../adapters/errors.js';
+import type { MemberAddress } from '../../../adapters/node/replica/requests/command-log.js';
+import { MembershipChanger } from '../../../adapters/node/replica/duties/membership.js';
+import type { CurrentConfig } from '../../../adapters/node/replica/status.js';
+import type { MembershipChange, NodeStatus } from '../../../adapters/node/replica/protocol.js';
+import { clusterOf, isJointConsensus, toFinalConfig } from '../../../lib/cluster-config.js';
+import type { ClusterConfig } from '../../../lib/index.js';
+import type { LogPosition } from '../../../lib/position.js';
 
 const addressOf = (id: string): string => `127.0.0.1:710${id.slice(1)}`;
 

@@ -4,19 +4,19 @@
  */
 import { BehaviorSubject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { ChangeRefused } from '../../adapters/errors.js';
-import { clock } from '../../adapters/clock/clock.js';
-import type { CurrentConfig, ReplicaStatus } from '../../adapters/replica/status.js';
+import { ChangeRefused } from '../../../adapters/errors.js';
+import { clock } from '../../../adapters/clock/clock.js';
+import type { CurrentConfig, ReplicaStatus } from '../../../adapters/node/replica/status.js';
 import {
   NotApplied,
   NotLeader,
   OutcomeUnknown,
-} from '../../adapters/state-machine/state-machine.js';
-import { maxVoters } from '../../adapters/replica/protocol.js';
-import { MembershipChanger } from '../../adapters/replica/duties/membership.js';
-import type { ClusterConfig } from '../../lib/cluster-config.js';
-import { clusterOf, isJointConsensus, toFinalConfig } from '../../lib/cluster-config.js';
-import { outcomeOf } from '../stepped-time.js';
+} from '../../../adapters/state-machine/state-machine.js';
+import { maxVoters } from '../../../adapters/node/replica/protocol.js';
+import { MembershipChanger } from '../../../adapters/node/replica/duties/membership.js';
+import type { ClusterConfig } from '../../../lib/cluster-config.js';
+import { clusterOf, isJointConsensus, toFinalConfig } from '../../../lib/cluster-config.js';
+import { outcomeOf } from '../../stepped-time.js';
 import { ReplicaCluster } from './replica-cluster.js';
 
 const reducer = (sum: number, by: number): { state: number; result: number } => ({

@@ -1,12 +1,12 @@
 /** The status of a node: the leader, the current configuration, and whether it was removed (§6). */
 import { describe, expect, it } from 'vitest';
-import { codecsOf } from '../../adapters/reducer/codecs.js';
-import { ReducerMachine } from '../../adapters/reducer/machine.js';
-import { ReplicaNode } from '../../adapters/replica/replica-node.js';
-import { StatusTracker } from '../../adapters/replica/status.js';
-import type { Message } from '../../lib/message.js';
-import { clusterOf, noCluster } from '../../lib/cluster-config.js';
-import type { ClusterConfig, NetworkInput } from '../../lib/index.js';
+import { codecsOf } from '../../../adapters/node/reducer/codecs.js';
+import { ReducerMachine } from '../../../adapters/node/reducer/machine.js';
+import { ReplicaNode } from '../../../adapters/node/replica/replica-node.js';
+import { StatusTracker } from '../../../adapters/node/replica/status.js';
+import type { Message } from '../../../lib/message.js';
+import { clusterOf, noCluster } from '../../../lib/cluster-config.js';
+import type { ClusterConfig, NetworkInput } from '../../../lib/index.js';
 
 const config = (tracker: StatusTracker, members: ClusterConfig, index: number): void =>
   tracker.onAction({ type: 'configChanged', config: members, index });

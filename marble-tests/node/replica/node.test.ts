@@ -1,18 +1,18 @@
 /** The start of a node, its duties, and its own writes. */
 import { asyncScheduler, EMPTY, filter, finalize, NEVER, throwError } from 'rxjs';
 import { afterEach, assert, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { customReplica } from '../../adapters/reducer/custom-replica.js';
-import { reducerMachine } from '../../adapters/reducer/machine.js';
-import { startCustomNode } from '../../adapters/replica/custom-node.js';
-import type { NodeRequest } from '../../adapters/replica/protocol.js';
-import { ReplicaNode } from '../../adapters/replica/replica-node.js';
-import { reportOf } from '../../adapters/replica/status-report.js';
-import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
-import { memoryStore } from '../../adapters/storage/memory-store.js';
-import type { ReplicaClusterOptions } from '../../adapters/testing/replica-cluster.js';
+import { customReplica } from '../../../adapters/node/reducer/custom-replica.js';
+import { reducerMachine } from '../../../adapters/node/reducer/machine.js';
+import { startCustomNode } from '../../../adapters/node/replica/custom-node.js';
+import type { NodeRequest } from '../../../adapters/node/replica/protocol.js';
+import { ReplicaNode } from '../../../adapters/node/replica/replica-node.js';
+import { reportOf } from '../../../adapters/node/replica/status-report.js';
+import { ReplicatedState } from '../../../adapters/node/replica/state/replicated-state.js';
+import { memoryStore } from '../../../adapters/storage/memory-store.js';
+import type { ReplicaClusterOptions } from '../../../adapters/tools/testing/replica-cluster.js';
 import { ReplicaCluster } from './replica-cluster.js';
-import { diagram } from '../../adapters/testing/diagrams.js';
-import { outcomeOf } from '../stepped-time.js';
+import { diagram } from '../../../adapters/tools/testing/diagrams.js';
+import { outcomeOf } from '../../stepped-time.js';
 
 const counter = {
   initialState: 0,

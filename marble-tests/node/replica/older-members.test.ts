@@ -2,15 +2,15 @@
 import { readFileSync } from 'node:fs';
 import { asyncScheduler, merge, Subject, tap, ignoreElements } from 'rxjs';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { checkFormat } from '../../adapters/replica/duties/newcomer.js';
-import { isOlder, release } from '../../adapters/replica/formats.js';
-import type { NodeStatus } from '../../adapters/replica/node-status.js';
-import { OlderMembers } from '../../adapters/replica/older-members.js';
-import { StatusTracker } from '../../adapters/replica/status.js';
-import { reply } from '../../adapters/testing/alphabet.js';
-import type { NetworkAction } from '../../lib/action.js';
-import { clusterOf, noCluster } from '../../lib/cluster-config.js';
-import type { NetworkInput } from '../../lib/input.js';
+import { checkFormat } from '../../../adapters/node/replica/duties/newcomer.js';
+import { isOlder, release } from '../../../adapters/node/replica/formats.js';
+import type { NodeStatus } from '../../../adapters/node/replica/node-status.js';
+import { OlderMembers } from '../../../adapters/node/replica/older-members.js';
+import { StatusTracker } from '../../../adapters/node/replica/status.js';
+import { reply } from '../../../adapters/tools/testing/alphabet.js';
+import type { NetworkAction } from '../../../lib/action.js';
+import { clusterOf, noCluster } from '../../../lib/cluster-config.js';
+import type { NetworkInput } from '../../../lib/input.js';
 
 const of07 = { pid: 1, logFormat: 5 };
 const of08 = { ...of07, timesDeposed: 0 };
@@ -67,7 +67,7 @@ function start(statuses: Record<string, object>, members = config) {
 const everything = ['received', 'c', ['b', 'c']];
 
 it('the release in the status is that of the package', () => {
-  const text = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
+  const text = readFileSync(new URL('../../../package.json', import.meta.url), 'utf8');
   expect((JSON.parse(text) as { version: string }).version.split('.', 2).join('.')).toBe(release);
 });
 

@@ -1,15 +1,18 @@
 /** Replicas on a channel network: forwarded requests, and links that are slow or lose frames. */
 import { first, firstValueFrom, map, pipe, Subject } from 'rxjs';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
-import { clock } from '../../adapters/clock/clock.js';
-import { byteCodec } from '../../adapters/codec/values.js';
-import { channelNetwork, subjectChannel } from '../../adapters/network/channel/channel-network.js';
-import type { CustomReplicaOptions } from '../../adapters/reducer/custom-replica.js';
-import { customReplica } from '../../adapters/reducer/custom-replica.js';
-import { withPurpose } from '../../adapters/replica/requests/purpose.js';
-import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import { Random } from '../../adapters/testing/index.js';
-import { VirtualRelay } from '../network/virtual-relay.js';
+import { clock } from '../../../adapters/clock/clock.js';
+import { byteCodec } from '../../../adapters/codec/values.js';
+import {
+  channelNetwork,
+  subjectChannel,
+} from '../../../adapters/network/channel/channel-network.js';
+import type { CustomReplicaOptions } from '../../../adapters/node/reducer/custom-replica.js';
+import { customReplica } from '../../../adapters/node/reducer/custom-replica.js';
+import { withPurpose } from '../../../adapters/node/replica/requests/purpose.js';
+import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
+import { Random } from '../../../adapters/tools/testing/index.js';
+import { VirtualRelay } from '../../network/virtual-relay.js';
 
 type Options = CustomReplicaOptions<string[], string, number>;
 

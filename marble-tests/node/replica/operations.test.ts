@@ -1,12 +1,12 @@
 /** `takeSnapshot`, `transferLeadership` and `backup` of a replica. */
 import { delay, first, identity } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { ChangeRefused, NotApplied, NotLeader } from '../../adapters/errors.js';
-import type { ReplicaBackup } from '../../adapters/replica/operations.js';
-import { seedStore } from '../../adapters/storage/seed-store.js';
-import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import type { ReplicaClusterOptions } from '../../adapters/testing/index.js';
-import { outcomeOf, pass, settle } from '../stepped-time.js';
+import { ChangeRefused, NotApplied, NotLeader } from '../../../adapters/errors.js';
+import type { ReplicaBackup } from '../../../adapters/node/replica/operations.js';
+import { seedStore } from '../../../adapters/storage/seed-store.js';
+import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
+import type { ReplicaClusterOptions } from '../../../adapters/tools/testing/index.js';
+import { outcomeOf, pass, settle } from '../../stepped-time.js';
 import { ReplicaCluster } from './replica-cluster.js';
 
 let cluster: ReplicaCluster<number, number, number>;

@@ -1,10 +1,10 @@
 /** Followers wait for a leader that has announced long work. */
 import { concatMap, delay, filter, of, pipe, VirtualTimeScheduler } from 'rxjs';
 import { expect, it } from 'vitest';
-import { startCustomNode } from '../../adapters/replica/custom-node.js';
-import { plainService } from '../../adapters/replica/machine.js';
-import { ReplicaNode } from '../../adapters/replica/replica-node.js';
-import { MemoryCluster } from '../../adapters/testing/memory-cluster.js';
+import { startCustomNode } from '../../../adapters/node/replica/custom-node.js';
+import { plainService } from '../../../adapters/node/replica/machine.js';
+import { ReplicaNode } from '../../../adapters/node/replica/replica-node.js';
+import { MemoryCluster } from '../../../adapters/tools/testing/memory-cluster.js';
 import { toyMachine } from './toy-machine.js';
 
 interface Situation {

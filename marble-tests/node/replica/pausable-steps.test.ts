@@ -1,8 +1,8 @@
 /** Long work that makes way for more urgent work. */
 import { asyncScheduler } from 'rxjs';
 import { expect, it } from 'vitest';
-import { pausableSteps } from '../../adapters/replica/operators/pausable-steps.js';
-import { marbles } from '../marbles.js';
+import { pausableSteps } from '../../../adapters/node/replica/operators/pausable-steps.js';
+import { marbles } from '../../marbles.js';
 
 /** Each step takes one frame. The first frame after a start or a pause only gets the iterator. */
 const slowScheduler = {

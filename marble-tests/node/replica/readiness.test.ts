@@ -2,11 +2,11 @@
 import type { Observable } from 'rxjs';
 import { distinctUntilChanged, map, timer } from 'rxjs';
 import { expect, it } from 'vitest';
-import type { ReplicaStatus } from '../../adapters/replica/status.js';
-import { StatusTracker } from '../../adapters/replica/status.js';
-import { ReplicaCluster } from '../../adapters/testing/index.js';
-import { clusterOf } from '../../lib/cluster-config.js';
-import { marbles } from '../marbles.js';
+import type { ReplicaStatus } from '../../../adapters/node/replica/status.js';
+import { StatusTracker } from '../../../adapters/node/replica/status.js';
+import { ReplicaCluster } from '../../../adapters/tools/testing/index.js';
+import { clusterOf } from '../../../lib/cluster-config.js';
+import { marbles } from '../../marbles.js';
 
 const sums = {
   initialState: 0,

@@ -1,13 +1,18 @@
 /** The leader makes a member without its data a non-voter, and later a voter again. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { MemberAddress } from '../../adapters/replica/requests/command-log.js';
-import type { Note } from '../../adapters/replica/state/notes.js';
-import { MembershipChanger } from '../../adapters/replica/duties/membership.js';
-import { StatusTracker } from '../../adapters/replica/status.js';
-import type { RejoinOptions } from '../../adapters/replica/duties/rejoin.js';
-import { Barriers, promoteNonVoters } from '../../adapters/replica/duties/rejoin.js';
-import type { ClusterConfig } from '../../lib/cluster-config.js';
-import { clusterOf, isJointConsensus, toDemoted, toFinalConfig } from '../../lib/cluster-config.js';
+import type { MemberAddress } from '../../../adapters/node/replica/requests/command-log.js';
+import type { Note } from '../../../adapters/node/replica/state/notes.js';
+import { MembershipChanger } from '../../../adapters/node/replica/duties/membership.js';
+import { StatusTracker } from '../../../adapters/node/replica/status.js';
+import type { RejoinOptions } from '../../../adapters/node/replica/duties/rejoin.js';
+import { Barriers, promoteNonVoters } from '../../../adapters/node/replica/duties/rejoin.js';
+import type { ClusterConfig } from '../../../lib/cluster-config.js';
+import {
+  clusterOf,
+  isJointConsensus,
+  toDemoted,
+  toFinalConfig,
+} from '../../../lib/cluster-config.js';
 
 const abc = clusterOf(['a', 'b', 'c']);
 

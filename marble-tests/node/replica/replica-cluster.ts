@@ -1,9 +1,9 @@
 /** Three replicas in one process with fake timers. */
-import { turnScheduler } from '../../adapters/clock/turn-scheduler.js';
-import type { CustomReplica } from '../../adapters/reducer/custom-replica.js';
-import type { ReplicaClusterOptions } from '../../adapters/testing/replica-cluster.js';
-import { ReplicaCluster as TestedCluster } from '../../adapters/testing/replica-cluster.js';
-import { fakeTime, settle } from '../stepped-time.js';
+import { turnScheduler } from '../../../adapters/clock/turn-scheduler.js';
+import type { CustomReplica } from '../../../adapters/node/reducer/custom-replica.js';
+import type { ReplicaClusterOptions } from '../../../adapters/tools/testing/replica-cluster.js';
+import { ReplicaCluster as TestedCluster } from '../../../adapters/tools/testing/replica-cluster.js';
+import { fakeTime, settle } from '../../stepped-time.js';
 
 export class ReplicaCluster<State, Command, Result> extends TestedCluster<State, Command, Result> {
   constructor(options: ReplicaClusterOptions<State, Command, Result>) {

@@ -1,11 +1,11 @@
 /** What a snapshot has beside the state of the application. */
 import { expect, it } from 'vitest';
-import { keyValueMachine } from '../../adapters/key-value/machine.js';
-import { reducerMachine } from '../../adapters/reducer/machine.js';
-import { newestLogFormat } from '../../adapters/replica/formats.js';
-import { packBatch, unpackBatch } from '../../adapters/replica/requests/command-log.js';
-import { Store } from '../../adapters/store/store.js';
-import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
+import { keyValueMachine } from '../../../adapters/data/key-value/machine.js';
+import { reducerMachine } from '../../../adapters/node/reducer/machine.js';
+import { newestLogFormat } from '../../../adapters/node/replica/formats.js';
+import { packBatch, unpackBatch } from '../../../adapters/node/replica/requests/command-log.js';
+import { Store } from '../../../adapters/data/store/store.js';
+import { ReplicatedState } from '../../../adapters/node/replica/state/replicated-state.js';
 
 it('a loaded snapshot replaces the addresses of the members', async () => {
   const saved = new ReplicatedState(keyValueMachine(new Store()));

@@ -1,11 +1,11 @@
 import { map } from 'rxjs';
 import { it, vi } from 'vitest';
-import { resumeAt, Resumption } from '../../adapters/replica/state/resumption.js';
-import type { StateMachineAction } from '../../lib/action.js';
-import { noCluster } from '../../lib/cluster-config.js';
-import { entriesOf, lastIndex } from '../../lib/entries.js';
-import { at } from '../lib/alphabet.js';
-import { marbles } from '../marbles.js';
+import { resumeAt, Resumption } from '../../../adapters/node/replica/state/resumption.js';
+import type { StateMachineAction } from '../../../lib/action.js';
+import { noCluster } from '../../../lib/cluster-config.js';
+import { entriesOf, lastIndex } from '../../../lib/entries.js';
+import { at } from '../../lib/alphabet.js';
+import { marbles } from '../../marbles.js';
 
 type Action = StateMachineAction<Uint8Array, string>;
 

@@ -1,7 +1,7 @@
 /** The limits of kept request ids, which depend only on the log (E13). */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { OutcomeUnknown } from '../../adapters/errors.js';
-import { parseRequestId, RequestIds } from '../../adapters/replica/requests/command-log.js';
+import { OutcomeUnknown } from '../../../adapters/errors.js';
+import { parseRequestId, RequestIds } from '../../../adapters/node/replica/requests/command-log.js';
 import {
   SessionTable,
   digestOf,
@@ -9,10 +9,10 @@ import {
   rememberedBytes,
   rememberedClients,
   maxErrorLength,
-} from '../../adapters/replica/state/sessions.js';
-import { DecodeError } from '../../adapters/codec/values.js';
-import { memoryInUse } from '../memory.js';
-import { outcomeOf } from '../stepped-time.js';
+} from '../../../adapters/node/replica/state/sessions.js';
+import { DecodeError } from '../../../adapters/codec/values.js';
+import { memoryInUse } from '../../memory.js';
+import { outcomeOf } from '../../stepped-time.js';
 import { ReplicaCluster } from './replica-cluster.js';
 
 const copyOf = (table: SessionTable): SessionTable => {

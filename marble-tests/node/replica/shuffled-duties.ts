@@ -1,6 +1,6 @@
 import { onTestFinished, vi } from 'vitest';
-import * as duties from '../../adapters/replica/duties/duty.js';
-import { randomOf } from '../../adapters/testing/storage-model.js';
+import * as duties from '../../../adapters/node/replica/duties/duty.js';
+import { randomOf } from '../../../adapters/tools/testing/storage-model.js';
 
 /** Until the end of the test, each node starts its duties in another order. */
 export function shuffleDuties(seed: number) {

@@ -1,9 +1,9 @@
 /** A takeover takes two round trips, which can be more than the old leader waits. */
 import { VirtualTimeScheduler } from 'rxjs';
 import { expect, it } from 'vitest';
-import { latency } from '../../adapters/network/memory-network.js';
-import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';
-import { schedulerTime } from '../stepped-time.js';
+import { latency } from '../../../adapters/network/memory-network.js';
+import { ReplicaCluster } from '../../../adapters/tools/testing/replica-cluster.js';
+import { schedulerTime } from '../../stepped-time.js';
 
 it.each([
   ['succeeds at a round trip of 600 ms', 600, [], 'membersChanged', 'b'],

@@ -3,11 +3,11 @@
  */
 import { NEVER, Observable, Subject } from 'rxjs';
 import { beforeEach, expect, it } from 'vitest';
-import type { ClockInput, StorageInput } from '../../lib/input.js';
-import { emptyEntries, loop, origin, raft } from '../../lib/index.js';
-import { OutcomeUnknown, stateMachine } from '../../adapters/state-machine/state-machine.js';
-import type { Store } from '../../adapters/storage/store.js';
-import { Snapshots } from '../../adapters/replica/state/snapshots.js';
+import type { ClockInput, StorageInput } from '../../../lib/input.js';
+import { emptyEntries, loop, origin, raft } from '../../../lib/index.js';
+import { OutcomeUnknown, stateMachine } from '../../../adapters/state-machine/state-machine.js';
+import type { Store } from '../../../adapters/storage/store.js';
+import { Snapshots } from '../../../adapters/node/replica/state/snapshots.js';
 
 type Batch = readonly number[];
 

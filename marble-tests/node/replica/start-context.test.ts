@@ -2,9 +2,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { asyncScheduler, filter, firstValueFrom, map, skip, timer } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { turnScheduler } from '../../adapters/clock/turn-scheduler.js';
-import type { CustomReplica } from '../../adapters/reducer/options.js';
-import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';
+import { turnScheduler } from '../../../adapters/clock/turn-scheduler.js';
+import type { CustomReplica } from '../../../adapters/node/reducer/options.js';
+import { ReplicaCluster } from '../../../adapters/tools/testing/replica-cluster.js';
 
 type Counter = CustomReplica<number, number, null>;
 type Seen = Set<string | undefined>;

@@ -1,11 +1,11 @@
 /** The start rules as a pure function, on single situations and on generated histories. */
 import { describe, expect, it } from 'vitest';
-import type { Standing } from '../../adapters/replica/protocol.js';
-import type { Answers, Peer, StartState } from '../../adapters/replica/start/rules.js';
-import { decide } from '../../adapters/replica/start/rules.js';
-import { Random } from '../../adapters/testing/simulation/faults.js';
-import { clusterOf } from '../../lib/cluster-config.js';
-import { comparePositions } from '../../lib/position.js';
+import type { Standing } from '../../../adapters/node/replica/protocol.js';
+import type { Answers, Peer, StartState } from '../../../adapters/node/replica/start/rules.js';
+import { decide } from '../../../adapters/node/replica/start/rules.js';
+import { Random } from '../../../adapters/tools/testing/simulation/faults.js';
+import { clusterOf } from '../../../lib/cluster-config.js';
+import { comparePositions } from '../../../lib/position.js';
 
 const voters = ['a', 'b', 'c'];
 const last = { term: 2, index: 5 };

@@ -1,8 +1,8 @@
 /** Nodes whose states differ, although they have applied the same log. */
 import { asyncScheduler, BehaviorSubject, firstValueFrom, lastValueFrom, NEVER, of } from 'rxjs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { compareStates } from '../../adapters/replica/duties/state-checks.js';
-import { outcomeOf, pass } from '../stepped-time.js';
+import { compareStates } from '../../../adapters/node/replica/duties/state-checks.js';
+import { outcomeOf, pass } from '../../stepped-time.js';
 import { ReplicaCluster } from './replica-cluster.js';
 
 type Sum = (sum: number, by: number) => { readonly state: number; readonly result: number };

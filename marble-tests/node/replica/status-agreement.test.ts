@@ -1,14 +1,14 @@
 /** `status$` of a replica, and `selectStatus()` on its actions. */
 import { first } from 'rxjs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import type { Replica } from '../../adapters/reducer/options.js';
-import type { ReplicaStatus } from '../../adapters/replica/status.js';
-import { MemoryDisk } from '../../adapters/storage/memory-store.js';
-import { ReplicaCluster } from '../../adapters/testing/index.js';
-import { ofType } from '../../lib/selectors.js';
-import type { RaftStatus } from '../../lib/status.js';
-import { selectStatus } from '../../lib/status.js';
-import { settle } from '../stepped-time.js';
+import type { Replica } from '../../../adapters/node/reducer/options.js';
+import type { ReplicaStatus } from '../../../adapters/node/replica/status.js';
+import { MemoryDisk } from '../../../adapters/storage/memory-store.js';
+import { ReplicaCluster } from '../../../adapters/tools/testing/index.js';
+import { ofType } from '../../../lib/selectors.js';
+import type { RaftStatus } from '../../../lib/status.js';
+import { selectStatus } from '../../../lib/status.js';
+import { settle } from '../../stepped-time.js';
 
 type Overlap = Pick<RaftStatus, keyof RaftStatus & keyof ReplicaStatus>;
 

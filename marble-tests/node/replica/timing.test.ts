@@ -5,19 +5,22 @@ import { join } from 'node:path';
 import { BehaviorSubject, map, noop, pipe, VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { defineApp } from '../../adapters/app/index.js';
-import { startApp } from '../../adapters/app/node.js';
-import type { ElectionTimeout } from '../../adapters/clock/clock.js';
-import { clock } from '../../adapters/clock/clock.js';
-import { keyValueNode } from '../../adapters/key-value/embedded.js';
-import { latency, memoryNetwork, partition } from '../../adapters/network/memory-network.js';
-import type { CustomReplica, CustomReplicaOptions } from '../../adapters/reducer/custom-replica.js';
-import { customReplica } from '../../adapters/reducer/custom-replica.js';
-import { replica } from '../../adapters/reducer/replica.js';
-import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import { ConfigError } from '../../lib/config.js';
-import { freeAddresses } from '../free-addresses.js';
-import { advance } from '../stepped-time.js';
+import { defineApp } from '../../../adapters/data/app/index.js';
+import { startApp } from '../../../adapters/data/app/node.js';
+import type { ElectionTimeout } from '../../../adapters/clock/clock.js';
+import { clock } from '../../../adapters/clock/clock.js';
+import { keyValueNode } from '../../../adapters/data/key-value/embedded.js';
+import { latency, memoryNetwork, partition } from '../../../adapters/network/memory-network.js';
+import type {
+  CustomReplica,
+  CustomReplicaOptions,
+} from '../../../adapters/node/reducer/custom-replica.js';
+import { customReplica } from '../../../adapters/node/reducer/custom-replica.js';
+import { replica } from '../../../adapters/node/reducer/replica.js';
+import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
+import { ConfigError } from '../../../lib/config.js';
+import { freeAddresses } from '../../free-addresses.js';
+import { advance } from '../../stepped-time.js';
 
 type Counter = CustomReplica<number, number, number>;
 type Options = Partial<CustomReplicaOptions<number, number, number>>;

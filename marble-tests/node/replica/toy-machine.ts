@@ -1,8 +1,12 @@
 /** A machine that appends each command to a text. It needs nothing but the contract. */
-import { crc32 } from '../../adapters/codec/checksum.js';
-import { textCodec } from '../../adapters/codec/values.js';
-import type { Machine } from '../../adapters/replica/machine.js';
-import { plainFormat, plainService, trustedReplay } from '../../adapters/replica/machine.js';
+import { crc32 } from '../../../adapters/codec/checksum.js';
+import { textCodec } from '../../../adapters/codec/values.js';
+import type { Machine } from '../../../adapters/node/replica/machine.js';
+import {
+  plainFormat,
+  plainService,
+  trustedReplay,
+} from '../../../adapters/node/replica/machine.js';
 
 export function toyMachine(): Machine {
   let text = '';

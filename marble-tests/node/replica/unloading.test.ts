@@ -1,9 +1,9 @@
 /** Batches that have left memory are read from the store again. */
 import { EMPTY, map, range, Subject } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import type { Machine } from '../../adapters/replica/machine.js';
-import { coreOf } from '../../adapters/replica/operators/core.js';
-import type { Batch } from '../../adapters/replica/operators/unloading.js';
+import type { Machine } from '../../../adapters/node/replica/machine.js';
+import { coreOf } from '../../../adapters/node/replica/operators/core.js';
+import type { Batch } from '../../../adapters/node/replica/operators/unloading.js';
 import {
   digestOfBatch,
   isPlaceholder,
@@ -12,15 +12,15 @@ import {
   placeholderOf,
   unloading,
   unloadWaitingEntries,
-} from '../../adapters/replica/operators/unloading.js';
-import { stateMachine } from '../../adapters/state-machine/state-machine.js';
-import type { CommandReader } from '../../adapters/storage/store.js';
-import type { NetworkAction } from '../../lib/action.js';
-import { addressed } from '../../lib/calls.js';
-import { clusterOf } from '../../lib/cluster-config.js';
-import { entriesOf } from '../../lib/entries.js';
-import type { Input } from '../../lib/input.js';
-import { memoryInUse } from '../memory.js';
+} from '../../../adapters/node/replica/operators/unloading.js';
+import { stateMachine } from '../../../adapters/state-machine/state-machine.js';
+import type { CommandReader } from '../../../adapters/storage/store.js';
+import type { NetworkAction } from '../../../lib/action.js';
+import { addressed } from '../../../lib/calls.js';
+import { clusterOf } from '../../../lib/cluster-config.js';
+import { entriesOf } from '../../../lib/entries.js';
+import type { Input } from '../../../lib/input.js';
+import { memoryInUse } from '../../memory.js';
 
 const [old, recent] = [Uint8Array.of(1), Uint8Array.of(2)];
 const placeholder = placeholderOf(old, true);

@@ -1,12 +1,16 @@
 /** The updates of a client that follows the state: a snapshot, then the commands after it. */
 import { describe, expect, it } from 'vitest';
-import { StateDigest } from '../../adapters/codec/state-digest.js';
-import type { CommandBatch } from '../../adapters/replica/recent-commands.js';
-import { maxBatches, maxBytes, RecentCommands } from '../../adapters/replica/recent-commands.js';
-import type { ReplicaUpdate } from '../../adapters/replica/protocol.js';
-import type { WatchSource } from '../../adapters/replica/watch.js';
-import { replicaUpdates } from '../../adapters/replica/watch.js';
-import { WatchedDigest } from '../../adapters/replica/watched-digest.js';
+import { StateDigest } from '../../../adapters/codec/state-digest.js';
+import type { CommandBatch } from '../../../adapters/node/replica/recent-commands.js';
+import {
+  maxBatches,
+  maxBytes,
+  RecentCommands,
+} from '../../../adapters/node/replica/recent-commands.js';
+import type { ReplicaUpdate } from '../../../adapters/node/replica/protocol.js';
+import type { WatchSource } from '../../../adapters/node/replica/watch.js';
+import { replicaUpdates } from '../../../adapters/node/replica/watch.js';
+import { WatchedDigest } from '../../../adapters/node/replica/watched-digest.js';
 
 const state = new Uint8Array(Buffer.from('state'));
 

@@ -4,15 +4,15 @@ import { join } from 'node:path';
 import { tap } from 'rxjs';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { Client } from '../../adapters/app/client/client.js';
-import { defineApp, table } from '../../adapters/app/index.js';
-import { Session } from '../../adapters/app/live/session.js';
-import type { Packet } from '../../adapters/network/memory-network.js';
-import { synchronous } from '../../adapters/storage/disk/system.js';
-import { MemoryDisk } from '../../adapters/storage/memory-store.js';
-import { newFolder, startOne } from '../app/served.js';
-import { SteppedCluster } from '../app/stepped-cluster.js';
-import { fileMethods } from '../storage/disk/recorded-disk.js';
+import { Client } from '../../../adapters/data/app/client/client.js';
+import { defineApp, table } from '../../../adapters/data/app/index.js';
+import { Session } from '../../../adapters/data/app/live/session.js';
+import type { Packet } from '../../../adapters/network/memory-network.js';
+import { synchronous } from '../../../adapters/storage/disk/system.js';
+import { MemoryDisk } from '../../../adapters/storage/memory-store.js';
+import { newFolder, startOne } from '../../data/app/served.js';
+import { SteppedCluster } from '../../data/app/stepped-cluster.js';
+import { fileMethods } from '../../storage/disk/recorded-disk.js';
 
 const { app, command } = defineApp({
   user: z.string(),

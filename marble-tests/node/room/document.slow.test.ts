@@ -16,11 +16,11 @@ import {
 } from 'rxjs';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
-import type { Member, Room } from '../../adapters/room/room.js';
-import { room } from '../../adapters/room/room.js';
-import { memoryStore } from '../../adapters/storage/memory-store.js';
-import { Snippets } from '../snippets.js';
-import { fakeLocks } from '../storage/fake-locks.js';
+import type { Member, Room } from '../../../adapters/node/room/room.js';
+import { room } from '../../../adapters/node/room/room.js';
+import { memoryStore } from '../../../adapters/storage/memory-store.js';
+import { Snippets } from '../../snippets.js';
+import { fakeLocks } from '../../storage/fake-locks.js';
 import { sums } from './group.js';
 
 const page = new Snippets('docs/guides/rooms.md', 'rooms');

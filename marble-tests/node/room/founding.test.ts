@@ -1,11 +1,11 @@
 /** `create` on an empty store. A frame is a second: `group.ts` explains the letters. */
 import { delay, Subject, switchMap, take } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { subjectChannel } from '../../adapters/network/channel/channel-network.js';
-import type { RoomStatus } from '../../adapters/room/room.js';
-import { room } from '../../adapters/room/room.js';
-import { memoryStore } from '../../adapters/storage/memory-store.js';
-import { pass } from '../stepped-time.js';
+import { subjectChannel } from '../../../adapters/network/channel/channel-network.js';
+import type { RoomStatus } from '../../../adapters/node/room/room.js';
+import { room } from '../../../adapters/node/room/room.js';
+import { memoryStore } from '../../../adapters/storage/memory-store.js';
+import { pass } from '../../stepped-time.js';
 import { story, sums } from './group.js';
 
 it(

@@ -19,12 +19,12 @@ import {
 } from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
 import { expect } from 'vitest';
-import { clock } from '../../adapters/clock/clock.js';
-import { subjectChannel } from '../../adapters/network/channel/channel-network.js';
-import { electionTimes } from '../../adapters/room/limits.js';
-import type { Member, Room, RoomOptions } from '../../adapters/room/room.js';
-import { room } from '../../adapters/room/room.js';
-import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
+import { clock } from '../../../adapters/clock/clock.js';
+import { subjectChannel } from '../../../adapters/network/channel/channel-network.js';
+import { electionTimes } from '../../../adapters/node/room/limits.js';
+import type { Member, Room, RoomOptions } from '../../../adapters/node/room/room.js';
+import { room } from '../../../adapters/node/room/room.js';
+import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
 
 export const sums = {
   name: 'sums',

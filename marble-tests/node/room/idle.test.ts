@@ -1,10 +1,10 @@
 /** The default clock, and the traffic of an idle room. `group.ts` explains the letters. */
 import { asyncScheduler, filter, map, NEVER, startWith, take } from 'rxjs';
 import { expect, it } from 'vitest';
-import { subjectChannel } from '../../adapters/network/channel/channel-network.js';
-import { idleClock } from '../../adapters/room/idle-clock.js';
+import { subjectChannel } from '../../../adapters/network/channel/channel-network.js';
+import { idleClock } from '../../../adapters/node/room/idle-clock.js';
 import { story } from './group.js';
-import { marbles } from '../marbles.js';
+import { marbles } from '../../marbles.js';
 
 const usual = { clock: undefined as never };
 

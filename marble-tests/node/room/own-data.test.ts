@@ -11,14 +11,14 @@ import {
   tap,
 } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { subjectChannel } from '../../adapters/network/channel/channel-network.js';
-import { hardStateOf, identify, randomId } from '../../adapters/room/identity.js';
-import type { Room, RoomStore } from '../../adapters/room/room.js';
-import { ConfigError, room } from '../../adapters/room/room.js';
-import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import { joiningVote } from '../../lib/stages.js';
-import { ofType } from '../../lib/selectors.js';
-import { outcomeOf, pass, settle } from '../stepped-time.js';
+import { subjectChannel } from '../../../adapters/network/channel/channel-network.js';
+import { hardStateOf, identify, randomId } from '../../../adapters/node/room/identity.js';
+import type { Room, RoomStore } from '../../../adapters/node/room/room.js';
+import { ConfigError, room } from '../../../adapters/node/room/room.js';
+import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
+import { joiningVote } from '../../../lib/stages.js';
+import { ofType } from '../../../lib/selectors.js';
+import { outcomeOf, pass, settle } from '../../stepped-time.js';
 import { story, sums } from './group.js';
 
 const newDisk = () => new MemoryDisk<Uint8Array, Uint8Array>();

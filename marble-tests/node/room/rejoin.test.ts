@@ -1,8 +1,8 @@
 /** Changing sides. A frame is a second: `group.ts` explains the letters. */
 import { distinctUntilChanged, map, startWith, Subject, switchMap, timer } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { hardStateOf, identify } from '../../adapters/room/identity.js';
-import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
+import { hardStateOf, identify } from '../../../adapters/node/room/identity.js';
+import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
 import { story, sums } from './group.js';
 
 const rivals = (letters: string) => Array.from(letters, (each) => new RegExp(`^${each}: .*rejoin`));

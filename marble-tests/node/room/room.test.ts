@@ -21,15 +21,15 @@ import {
   timer,
 } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { Listener } from '../../adapters/network/channel/options.js';
-import { subjectChannel } from '../../adapters/network/channel/channel-network.js';
-import type { Member, Room, RoomOptions } from '../../adapters/room/room.js';
-import { encodeAbout } from '../../adapters/room/about.js';
-import { identify, randomId } from '../../adapters/room/identity.js';
-import { ConfigError, room } from '../../adapters/room/room.js';
-import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import { marbles } from '../marbles.js';
-import { outcomeOf, pass, settle } from '../stepped-time.js';
+import type { Listener } from '../../../adapters/network/channel/options.js';
+import { subjectChannel } from '../../../adapters/network/channel/channel-network.js';
+import type { Member, Room, RoomOptions } from '../../../adapters/node/room/room.js';
+import { encodeAbout } from '../../../adapters/node/room/about.js';
+import { identify, randomId } from '../../../adapters/node/room/identity.js';
+import { ConfigError, room } from '../../../adapters/node/room/room.js';
+import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
+import { marbles } from '../../marbles.js';
+import { outcomeOf, pass, settle } from '../../stepped-time.js';
 import { sums } from './group.js';
 
 type Options = Partial<RoomOptions<number, number, number, unknown>>;

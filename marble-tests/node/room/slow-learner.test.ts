@@ -1,7 +1,7 @@
 /** A learner whose store is slow applies each entry some seconds after the others. */
 import { delay, pipe, timer } from 'rxjs';
 import { it } from 'vitest';
-import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
+import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
 import { story } from './group.js';
 
 function slowStore() {

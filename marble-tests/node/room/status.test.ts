@@ -1,7 +1,7 @@
 /** What the status says of the relay and of deploys. `group.ts` explains the letters. */
 import { auditTime, combineLatest, distinctUntilChanged, filter, map, timer } from 'rxjs';
 import { it } from 'vitest';
-import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
+import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
 import { story, sums } from './group.js';
 
 it(

@@ -17,12 +17,12 @@ import {
 } from 'rxjs';
 import type { Observable } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { subjectChannel } from '../../adapters/network/channel/channel-network.js';
-import type { Applied, Room, RoomOptions } from '../../adapters/room/room.js';
-import { room } from '../../adapters/room/room.js';
-import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import { selectCommitIndex, selectLeader, selectRole } from '../../lib/selectors.js';
-import { pass, settle } from '../stepped-time.js';
+import { subjectChannel } from '../../../adapters/network/channel/channel-network.js';
+import type { Applied, Room, RoomOptions } from '../../../adapters/node/room/room.js';
+import { room } from '../../../adapters/node/room/room.js';
+import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
+import { selectCommitIndex, selectLeader, selectRole } from '../../../lib/selectors.js';
+import { pass, settle } from '../../stepped-time.js';
 import { story, sums } from './group.js';
 
 /** The reports of each second: `2>3` is a command and the state after it, `=3` is a snapshot. */

@@ -1,10 +1,10 @@
 /** Answers of a key-value node, for tests that play one. */
-import type { WatchAnswer } from '../../adapters/key-value/protocol.js';
-import { encodeValue, encodeWatchAnswer } from '../../adapters/key-value/protocol.js';
-import type { NodeAnswer } from '../../adapters/replica/protocol.js';
-import type { Failure } from '../../adapters/rpc/protocol.js';
-import type { Result } from '../../adapters/store/commands.js';
-import { results } from '../../adapters/store/commands.js';
+import type { WatchAnswer } from '../../../adapters/data/key-value/protocol.js';
+import { encodeValue, encodeWatchAnswer } from '../../../adapters/data/key-value/protocol.js';
+import type { NodeAnswer } from '../../../adapters/node/replica/protocol.js';
+import type { Failure } from '../../../adapters/node/rpc/protocol.js';
+import type { Result } from '../../../adapters/data/store/commands.js';
+import { results } from '../../../adapters/data/store/commands.js';
 
 export type Answer = NodeAnswer | Failure;
 

@@ -1,6 +1,6 @@
 /** Which history a client follows. */
 import { expect, it, vi } from 'vitest';
-import { FollowedHistory } from '../../adapters/rpc/followed-history.js';
+import { FollowedHistory } from '../../../adapters/node/rpc/followed-history.js';
 
 it.each([
   ['keeps the first one beside an unrelated one', 'a:x b:y b:y', 'x', 0],

@@ -14,15 +14,15 @@ import {
   OutcomeUnknown,
   Overloaded,
   Refused,
-} from '../../adapters/errors.js';
-import { toNodeRequest } from '../../adapters/key-value/protocol.js';
-import type { NodeAnswer, NodeRequest } from '../../adapters/replica/protocol.js';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
+} from '../../../adapters/errors.js';
+import { toNodeRequest } from '../../../adapters/data/key-value/protocol.js';
+import type { NodeAnswer, NodeRequest } from '../../../adapters/node/replica/protocol.js';
+import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
 import type { Answer } from './answers.js';
 import { resultOf, valueReply } from './answers.js';
-import type { Forwarding } from '../../adapters/rpc/forwarding.js';
-import { forwarding } from '../../adapters/rpc/forwarding.js';
-import type { Connection } from '../../adapters/rpc/connection.js';
+import type { Forwarding } from '../../../adapters/node/rpc/forwarding.js';
+import { forwarding } from '../../../adapters/node/rpc/forwarding.js';
+import type { Connection } from '../../../adapters/node/rpc/connection.js';
 
 const key = new Uint8Array(Buffer.from('color'));
 const value = new Uint8Array(Buffer.from('blue'));

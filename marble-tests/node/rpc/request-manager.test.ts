@@ -2,14 +2,14 @@
 import { expect, it } from 'vitest';
 import type { Subscription } from 'rxjs';
 import { VirtualTimeScheduler } from 'rxjs';
-import { ConnectionLost } from '../../adapters/errors.js';
-import { RequestManager } from '../../adapters/rpc/request-manager.js';
-import { decodeRequests, encodeAnswer, maxBatch } from '../../adapters/rpc/protocol.js';
-import { toNodeRequest } from '../../adapters/key-value/protocol.js';
-import type { NodeAnswer, NodeRequest } from '../../adapters/replica/protocol.js';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
+import { ConnectionLost } from '../../../adapters/errors.js';
+import { RequestManager } from '../../../adapters/node/rpc/request-manager.js';
+import { decodeRequests, encodeAnswer, maxBatch } from '../../../adapters/node/rpc/protocol.js';
+import { toNodeRequest } from '../../../adapters/data/key-value/protocol.js';
+import type { NodeAnswer, NodeRequest } from '../../../adapters/node/replica/protocol.js';
+import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
 import { resultOf } from './answers.js';
-import { maxValueBytes } from '../../adapters/store/commands.js';
+import { maxValueBytes } from '../../../adapters/data/store/commands.js';
 
 const protocol = nodeProtocol();
 const status: NodeRequest = { type: 'status' };

@@ -1,9 +1,9 @@
 /** The order, the limits and the timeouts of requests that wait for room, in virtual time. */
 import { VirtualTimeScheduler } from 'rxjs';
 import { expect, it } from 'vitest';
-import type { Failure } from '../../adapters/rpc/protocol.js';
-import type { QueuedRequest } from '../../adapters/rpc/request-queue.js';
-import { maxWaiting, RequestQueue } from '../../adapters/rpc/request-queue.js';
+import type { Failure } from '../../../adapters/node/rpc/protocol.js';
+import type { QueuedRequest } from '../../../adapters/node/rpc/request-queue.js';
+import { maxWaiting, RequestQueue } from '../../../adapters/node/rpc/request-queue.js';
 
 const overload: Failure = { type: 'refused', reason: 'overloaded', text: 'the node is full' };
 

@@ -1,7 +1,7 @@
 /** A standard WebSocket to a node that a test plays. */
-import type { WebSocketLike } from '../../adapters/rpc/connection.js';
-import type { Failure, Protocol, Typed } from '../../adapters/rpc/protocol.js';
-import { decodeRequests, encodeAnswer } from '../../adapters/rpc/protocol.js';
+import type { WebSocketLike } from '../../../adapters/node/rpc/connection.js';
+import type { Failure, Protocol, Typed } from '../../../adapters/node/rpc/protocol.js';
+import { decodeRequests, encodeAnswer } from '../../../adapters/node/rpc/protocol.js';
 
 /** The answers to each request; `lost` ends the connection. `down`: an error, but no `close`. */
 export type Script<Request, Answer> =

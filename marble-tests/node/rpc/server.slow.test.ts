@@ -6,30 +6,33 @@ import type { AddressInfo } from 'node:net';
 import type { Subscription } from 'rxjs';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
-import { keyValueClient } from '../../adapters/key-value/client.js';
-import { Admission } from '../../adapters/rpc/admission.js';
-import type { StateMachineLimits } from '../../adapters/state-machine/options.js';
-import { defaultLimits } from '../../adapters/state-machine/options.js';
-import type { RpcServerLimits, RpcServerOptions } from '../../adapters/rpc/server-options.js';
-import { rpcServer } from '../../adapters/rpc/server.js';
-import type { RpcRequest } from '../../adapters/rpc/protocol.js';
+import { keyValueClient } from '../../../adapters/data/key-value/client.js';
+import { Admission } from '../../../adapters/node/rpc/admission.js';
+import type { StateMachineLimits } from '../../../adapters/state-machine/options.js';
+import { defaultLimits } from '../../../adapters/state-machine/options.js';
+import type {
+  RpcServerLimits,
+  RpcServerOptions,
+} from '../../../adapters/node/rpc/server-options.js';
+import { rpcServer } from '../../../adapters/node/rpc/server.js';
+import type { RpcRequest } from '../../../adapters/node/rpc/protocol.js';
 import {
   decodeAnswers,
   encodeBatch,
   encodeRequest as encode,
   maxBatch,
-} from '../../adapters/rpc/protocol.js';
-import { toNodeRequest } from '../../adapters/key-value/protocol.js';
-import type { NodeAnswer, NodeRequest } from '../../adapters/replica/protocol.js';
-import { maxQueryBytes, nodeProtocol } from '../../adapters/replica/protocol.js';
+} from '../../../adapters/node/rpc/protocol.js';
+import { toNodeRequest } from '../../../adapters/data/key-value/protocol.js';
+import type { NodeAnswer, NodeRequest } from '../../../adapters/node/replica/protocol.js';
+import { maxQueryBytes, nodeProtocol } from '../../../adapters/node/replica/protocol.js';
 import type { Answer } from './answers.js';
 import { resultOf, valueReply, watchReply } from './answers.js';
-import type { Connection } from '../../adapters/rpc/connection.js';
-import type { ConnectOptions } from '../../adapters/rpc/node-connection.js';
-import { connect } from '../../adapters/rpc/node-connection.js';
-import type { Identity } from '../../adapters/rpc/identity.js';
-import { encodeIdentity } from '../../adapters/rpc/identity.js';
-import { ConnectionLost } from '../../adapters/errors.js';
+import type { Connection } from '../../../adapters/node/rpc/connection.js';
+import type { ConnectOptions } from '../../../adapters/node/rpc/node-connection.js';
+import { connect } from '../../../adapters/node/rpc/node-connection.js';
+import type { Identity } from '../../../adapters/node/rpc/identity.js';
+import { encodeIdentity } from '../../../adapters/node/rpc/identity.js';
+import { ConnectionLost } from '../../../adapters/errors.js';
 
 const protocol = nodeProtocol();
 const key = new Uint8Array(Buffer.from('color'));

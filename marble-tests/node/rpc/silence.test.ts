@@ -1,8 +1,8 @@
 /** When clients leave a node that is silent or has no majority. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { watchThroughReconnects } from '../../adapters/key-value/watch-client.js';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import { RpcClient } from '../../adapters/rpc/client.js';
+import { watchThroughReconnects } from '../../../adapters/data/key-value/watch-client.js';
+import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
+import { RpcClient } from '../../../adapters/node/rpc/client.js';
 import type { Answer } from './answers.js';
 import { watchReply } from './answers.js';
 import { scriptedSocket } from './scripted-socket.js';

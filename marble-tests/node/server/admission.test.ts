@@ -4,13 +4,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
-import { client } from '../../adapters/reducer/client.js';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import { Admission, highestMaxCommandBytes, ownProgram } from '../../adapters/rpc/admission.js';
-import { connect } from '../../adapters/rpc/node-connection.js';
-import { replica } from '../../adapters/reducer/replica.js';
-import type { StateMachineLimits } from '../../adapters/state-machine/options.js';
-import { freeAddresses } from '../free-addresses.js';
+import { client } from '../../../adapters/node/reducer/client.js';
+import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
+import {
+  Admission,
+  highestMaxCommandBytes,
+  ownProgram,
+} from '../../../adapters/node/rpc/admission.js';
+import { connect } from '../../../adapters/node/rpc/node-connection.js';
+import { replica } from '../../../adapters/node/reducer/replica.js';
+import type { StateMachineLimits } from '../../../adapters/state-machine/options.js';
+import { freeAddresses } from '../../free-addresses.js';
 
 const timeoutMs = 60_000;
 const reducer = (state: null, { length }: Uint8Array) => ({ state, result: length });

@@ -8,12 +8,12 @@ import {
   receiveBackup,
   verifyBackup,
   withBackup,
-} from '../../adapters/server/backup.js';
-import { withStoppedNode, writeNewCluster } from '../../adapters/server/new-cluster.js';
-import { planRecovery } from '../../adapters/server/recovery.js';
-import type { Replica } from '../../adapters/reducer/replica.js';
-import { replica } from '../../adapters/reducer/replica.js';
-import { freeAddresses } from '../free-addresses.js';
+} from '../../../adapters/node/server/backup.js';
+import { withStoppedNode, writeNewCluster } from '../../../adapters/node/server/new-cluster.js';
+import { planRecovery } from '../../../adapters/node/server/recovery.js';
+import type { Replica } from '../../../adapters/node/reducer/replica.js';
+import { replica } from '../../../adapters/node/reducer/replica.js';
+import { freeAddresses } from '../../free-addresses.js';
 
 type Positions = Replica<number, number, readonly number[]>;
 

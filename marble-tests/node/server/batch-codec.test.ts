@@ -1,8 +1,8 @@
 /** A follower checks a batch when it arrives. */
 import { expect, it } from 'vitest';
-import { DecodeError } from '../../adapters/codec/values.js';
-import { packBatch } from '../../adapters/replica/requests/command-log.js';
-import { batchCodec } from '../../adapters/server/batch-codec.js';
+import { DecodeError } from '../../../adapters/codec/values.js';
+import { packBatch } from '../../../adapters/node/replica/requests/command-log.js';
+import { batchCodec } from '../../../adapters/node/server/batch-codec.js';
 
 it('does not keep a long frame for a short batch', () => {
   const batch = packBatch([{ requestId: null, command: Uint8Array.of(1) }]);

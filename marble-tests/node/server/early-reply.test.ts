@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, request, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { sendReply } from '../../adapters/server/reply.js';
+import { sendReply } from '../../../adapters/node/server/reply.js';
 
 it.each([
   ['closes', { connection: 'Upgrade', upgrade: 'h2c' }, 'close'],

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { distinctUntilChanged, firstValueFrom, map } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
-import { replica } from '../../adapters/reducer/replica.js';
-import { parseStatus } from '../../adapters/replica/node-status.js';
-import { freeAddresses } from '../free-addresses.js';
+import { replica } from '../../../adapters/node/reducer/replica.js';
+import { parseStatus } from '../../../adapters/node/replica/node-status.js';
+import { freeAddresses } from '../../free-addresses.js';
 
 /** `a` is the only initial voter, and all nodes list a, b and c. */
 async function newCluster() {

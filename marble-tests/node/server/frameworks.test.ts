@@ -8,12 +8,12 @@ import { createSlice } from '@reduxjs/toolkit';
 import express from 'express';
 import fastify from 'fastify';
 import { expect, expectTypeOf, it, onTestFinished } from 'vitest';
-import { fingerprintOf } from '../../adapters/codec/fingerprint.js';
-import { freezeState } from '../../adapters/codec/freeze.js';
-import { decodePieces, encodePieces } from '../../adapters/codec/pieces.js';
-import { valueCodec } from '../../adapters/codec/values.js';
-import { fromRedux, replica } from '../../adapters/reducer/replica.js';
-import { freeAddresses } from '../free-addresses.js';
+import { fingerprintOf } from '../../../adapters/codec/fingerprint.js';
+import { freezeState } from '../../../adapters/codec/freeze.js';
+import { decodePieces, encodePieces } from '../../../adapters/codec/pieces.js';
+import { valueCodec } from '../../../adapters/codec/values.js';
+import { fromRedux, replica } from '../../../adapters/node/reducer/replica.js';
+import { freeAddresses } from '../../free-addresses.js';
 
 async function alone() {
   const [a = ''] = await freeAddresses(1);

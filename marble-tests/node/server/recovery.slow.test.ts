@@ -5,8 +5,8 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { byteCodec } from '../../adapters/codec/values.js';
-import { ReducerVersionError, ReplayDiffers } from '../../adapters/errors.js';
+import { byteCodec } from '../../../adapters/codec/values.js';
+import { ReducerVersionError, ReplayDiffers } from '../../../adapters/errors.js';
 import {
   jobs,
   locks,
@@ -15,21 +15,21 @@ import {
   slice,
   slices,
   withEffects,
-} from '../../adapters/recipes/index.js';
-import { codecsOf } from '../../adapters/reducer/codecs.js';
-import { ReducerMachine } from '../../adapters/reducer/machine.js';
-import { ReplicatedState } from '../../adapters/replica/state/replicated-state.js';
-import { askNode } from '../../adapters/server/ask-node.js';
-import { receiveBackup, withBackup } from '../../adapters/server/backup.js';
+} from '../../../adapters/node/recipes/index.js';
+import { codecsOf } from '../../../adapters/node/reducer/codecs.js';
+import { ReducerMachine } from '../../../adapters/node/reducer/machine.js';
+import { ReplicatedState } from '../../../adapters/node/replica/state/replicated-state.js';
+import { askNode } from '../../../adapters/node/server/ask-node.js';
+import { receiveBackup, withBackup } from '../../../adapters/node/server/backup.js';
 import {
   clearInterrupted,
   withStoppedNode,
   writeNewCluster,
-} from '../../adapters/server/new-cluster.js';
-import { completeRecovery, planRecovery } from '../../adapters/server/recovery.js';
-import { replica } from '../../adapters/reducer/replica.js';
-import { diskStore, ownerOf, StoreError } from '../../adapters/storage/disk/disk-store.js';
-import { freeAddresses } from '../free-addresses.js';
+} from '../../../adapters/node/server/new-cluster.js';
+import { completeRecovery, planRecovery } from '../../../adapters/node/server/recovery.js';
+import { replica } from '../../../adapters/node/reducer/replica.js';
+import { diskStore, ownerOf, StoreError } from '../../../adapters/storage/disk/disk-store.js';
+import { freeAddresses } from '../../free-addresses.js';
 
 const sum = {
   initialState: 0,

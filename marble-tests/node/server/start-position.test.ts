@@ -1,8 +1,8 @@
 /** Fencing numbers grow with each restore. */
 import { expect, it } from 'vitest';
-import type { LogPosition } from '../../lib/position.js';
-import type { SourcePosition } from '../../adapters/server/start-position.js';
-import { maxAfterIndex, startPosition } from '../../adapters/server/start-position.js';
+import type { LogPosition } from '../../../lib/position.js';
+import type { SourcePosition } from '../../../adapters/node/server/start-position.js';
+import { maxAfterIndex, startPosition } from '../../../adapters/node/server/start-position.js';
 
 const minute = (count: number): number => Date.UTC(2027, 0, 1, 0, count);
 const backup = (position: LogPosition, at: number): SourcePosition => ({

@@ -1,6 +1,9 @@
 /** Values that all nodes must agree on, such as the leader of a term. */
-import type { DashboardEvent, StatusFrame } from '../../adapters/server/dashboard/protocol.js';
-import type { LogCell } from '../../adapters/replica/log-tail.js';
+import type {
+  DashboardEvent,
+  StatusFrame,
+} from '../../../adapters/node/server/dashboard/protocol.js';
+import type { LogCell } from '../../../adapters/node/replica/log-tail.js';
 
 export class Agreement {
   private readonly values = new Map<string, string | number>();

@@ -4,7 +4,7 @@ import type {
   EventsFrame,
   DashboardEvent,
   StatusFrame,
-} from '../../adapters/server/dashboard/protocol.js';
+} from '../../../adapters/node/server/dashboard/protocol.js';
 import type { DashboardConnection } from './checker.js';
 import { DashboardChecker } from './checker.js';
 

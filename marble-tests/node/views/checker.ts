@@ -9,7 +9,7 @@ import type {
   DashboardEvent,
   DashboardFrame,
   StatusFrame,
-} from '../../adapters/server/dashboard/protocol.js';
+} from '../../../adapters/node/server/dashboard/protocol.js';
 import { frameOf } from './frame.js';
 import { checkStatus } from './status-faults.js';
 import { placeOf, ProcessFrames } from './process-frames.js';

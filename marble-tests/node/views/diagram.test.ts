@@ -1,10 +1,10 @@
 /** The marble diagram of the lab and the dashboard: what it shows, and what it leaves out. */
 import { describe, expect, it } from 'vitest';
-import { lab } from '../../adapters/lab/lab.js';
-import type { Transmission } from '../../adapters/views/history.js';
-import { groupMessages, leaderLabel, messagesText } from '../../adapters/views/marbles.js';
-import { Player } from '../../adapters/views/player.js';
-import { layersOf } from '../../adapters/views/symbols.js';
+import { lab } from '../../../adapters/tools/lab/lab.js';
+import type { Transmission } from '../../../adapters/node/views/history.js';
+import { groupMessages, leaderLabel, messagesText } from '../../../adapters/node/views/marbles.js';
+import { Player } from '../../../adapters/node/views/player.js';
+import { layersOf } from '../../../adapters/node/views/symbols.js';
 
 describe('the label of a leader', () => {
   it('is shortened to the space before the next label', () => {

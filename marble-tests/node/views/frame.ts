@@ -1,7 +1,7 @@
 /** A strict schema for the frames that a dashboard receives. */
 import * as v from 'valibot';
-import { healthSchema } from '../../adapters/replica/health.js';
-import type { DashboardFrame } from '../../adapters/server/dashboard/protocol.js';
+import { healthSchema } from '../../../adapters/node/replica/health.js';
+import type { DashboardFrame } from '../../../adapters/node/server/dashboard/protocol.js';
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const ms = v.pipe(v.number(), v.finite(), v.minValue(0));

@@ -1,5 +1,5 @@
 /** All frames of one process: its numbers never decrease, and no dashboard misses a frame. */
-import type { EventsFrame, StatusFrame } from '../../adapters/server/dashboard/protocol.js';
+import type { EventsFrame, StatusFrame } from '../../../adapters/node/server/dashboard/protocol.js';
 
 type Sample = readonly [at: number, value: number];
 

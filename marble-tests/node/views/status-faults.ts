@@ -1,6 +1,6 @@
 /** Finds contradictions within one status. */
-import type { Load, StatusFrame } from '../../adapters/server/dashboard/protocol.js';
-import type { LogTail } from '../../adapters/replica/log-tail.js';
+import type { Load, StatusFrame } from '../../../adapters/node/server/dashboard/protocol.js';
+import type { LogTail } from '../../../adapters/node/replica/log-tail.js';
 
 /** The contradictions, as text. */
 export function checkStatus(status: StatusFrame): string[] {

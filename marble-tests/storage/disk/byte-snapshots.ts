@@ -2,7 +2,7 @@
 import { concatMap, from, map, of } from 'rxjs';
 import type { DiskStore, SnapshotFile } from '../../../adapters/storage/disk/disk-store.js';
 import type { Store } from '../../../adapters/storage/store.js';
-import type { Bytes } from '../../../adapters/testing/storage-model.js';
+import type { Bytes } from '../../../adapters/tools/testing/storage-model.js';
 
 /** Small pieces, so that a snapshot of a test has several. */
 const pieceBytes = 100_000;

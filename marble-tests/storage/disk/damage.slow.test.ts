@@ -7,7 +7,7 @@ import { readAcknowledged } from '../../../adapters/storage/disk/acknowledged.js
 import { RecordBuilder } from '../../../adapters/storage/disk/log-record.js';
 import { recoverLog } from '../../../adapters/storage/disk/log-recovery.js';
 import { StoreError } from '../../../adapters/storage/store.js';
-import { Run } from '../../../adapters/testing/storage-run.js';
+import { Run } from '../../../adapters/tools/testing/storage-run.js';
 import { emptyEntries, entriesOf } from '../../../lib/entries.js';
 import { origin } from '../../../lib/position.js';
 import { history, newFolder, openAt, optionsAt, step, written } from './history.js';

@@ -7,7 +7,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import type { Codec } from '../../../adapters/codec/values.js';
 import { byteCodec, textCodec, valueCodec } from '../../../adapters/codec/values.js';
 import { channelNetwork, ConfigError } from '../../../adapters/network/channel/channel-network.js';
-import { customReplica } from '../../../adapters/reducer/custom-replica.js';
+import { customReplica } from '../../../adapters/node/reducer/custom-replica.js';
 import { diskStore } from '../../../adapters/storage/disk/disk-store.js';
 import { saveAndLoad } from '../../../adapters/storage/index.js';
 import { clusterOf } from '../../../lib/index.js';

@@ -9,7 +9,7 @@ import { diskStore } from '../../../adapters/storage/disk/disk-store.js';
 import { rejectForeignFolder, removeInSteps } from '../../../adapters/storage/disk/folder.js';
 import { ownerOf } from '../../../adapters/storage/disk/log-recovery.js';
 import type { Store } from '../../../adapters/storage/store.js';
-import type { Bytes } from '../../../adapters/testing/storage-model.js';
+import type { Bytes } from '../../../adapters/tools/testing/storage-model.js';
 import type { Recovered } from '../../../lib/config.js';
 import type { LogPosition } from '../../../lib/position.js';
 import { history, newFolder, openAt, opened, optionsAt, whole, written } from './history.js';

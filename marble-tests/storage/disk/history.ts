@@ -8,9 +8,13 @@ import { byteCodec } from '../../../adapters/codec/values.js';
 import type { DiskStoreOptions } from '../../../adapters/storage/disk/disk-store.js';
 import { diskStore } from '../../../adapters/storage/disk/disk-store.js';
 import type { StoreError } from '../../../adapters/storage/store.js';
-import { Run } from '../../../adapters/testing/storage-run.js';
-import type { Bytes, StoreContent, Write } from '../../../adapters/testing/storage-model.js';
-import { recoveredContent, nothing, applyWrite } from '../../../adapters/testing/storage-model.js';
+import { Run } from '../../../adapters/tools/testing/storage-run.js';
+import type { Bytes, StoreContent, Write } from '../../../adapters/tools/testing/storage-model.js';
+import {
+  recoveredContent,
+  nothing,
+  applyWrite,
+} from '../../../adapters/tools/testing/storage-model.js';
 import { clusterOf } from '../../../lib/cluster-config.js';
 import { emptyEntries, entriesOf } from '../../../lib/entries.js';
 import { origin } from '../../../lib/position.js';

@@ -5,14 +5,14 @@ import type { DiskStoreOptions } from '../../../adapters/storage/disk/disk-store
 import { diskStore } from '../../../adapters/storage/disk/disk-store.js';
 import { segmentPath, segmentsIn } from '../../../adapters/storage/disk/folder.js';
 import { SegmentReader } from '../../../adapters/storage/disk/log-record.js';
-import type { Bytes, StoreContent, Write } from '../../../adapters/testing/storage-model.js';
+import type { Bytes, StoreContent, Write } from '../../../adapters/tools/testing/storage-model.js';
 import {
   applyWrite,
   nothing,
   randomOf,
   randomWrite,
-} from '../../../adapters/testing/storage-model.js';
-import { Run } from '../../../adapters/testing/storage-run.js';
+} from '../../../adapters/tools/testing/storage-model.js';
+import { Run } from '../../../adapters/tools/testing/storage-run.js';
 import { clusterOf } from '../../../lib/cluster-config.js';
 import { entriesOf } from '../../../lib/entries.js';
 import { origin } from '../../../lib/position.js';

@@ -1,9 +1,13 @@
 /** A power loss at any time leaves what was acknowledged, or more of what was written (G1–G9). */
 import { tap } from 'rxjs';
 import { expect, it } from 'vitest';
-import { Run } from '../../../adapters/testing/storage-run.js';
-import { randomOf, recoveredContent, applyWrite } from '../../../adapters/testing/storage-model.js';
-import type { Write } from '../../../adapters/testing/storage-model.js';
+import { Run } from '../../../adapters/tools/testing/storage-run.js';
+import {
+  randomOf,
+  recoveredContent,
+  applyWrite,
+} from '../../../adapters/tools/testing/storage-model.js';
+import type { Write } from '../../../adapters/tools/testing/storage-model.js';
 import { entriesOf } from '../../../lib/entries.js';
 import { command, history, memories, newFolder, openAt, step } from './history.js';
 import { RecordedDisk } from './recorded-disk.js';

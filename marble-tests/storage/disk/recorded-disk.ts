@@ -8,7 +8,7 @@ import { mkdir, open, writeFile } from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { basename, join } from 'node:path';
 import { vi } from 'vitest';
-import type { Random } from '../../../adapters/testing/storage-model.js';
+import type { Random } from '../../../adapters/tools/testing/storage-model.js';
 
 type Event =
   | { readonly type: 'create'; readonly name: string; readonly file: number }

@@ -5,7 +5,7 @@ import { writeSnapshot } from '../../../adapters/codec/snapshot-store.js';
 import { byteCodec } from '../../../adapters/codec/values.js';
 import { diskStore } from '../../../adapters/storage/disk/disk-store.js';
 import { seedStore } from '../../../adapters/storage/index.js';
-import { randomOf } from '../../../adapters/testing/storage-model.js';
+import { randomOf } from '../../../adapters/tools/testing/storage-model.js';
 import { clusterOf } from '../../../lib/cluster-config.js';
 import { entriesOf } from '../../../lib/entries.js';
 import { origin } from '../../../lib/position.js';

@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { lastValueFrom, of } from 'rxjs';
 import { expect, it } from 'vitest';
 import { memoryNetwork } from '../../../adapters/network/memory-network.js';
-import { customReplica } from '../../../adapters/reducer/custom-replica.js';
+import { customReplica } from '../../../adapters/node/reducer/custom-replica.js';
 import type { CommandPosition } from '../../../adapters/state-machine/options.js';
 import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
 import { seedStore } from '../../../adapters/storage/seed-store.js';

@@ -7,7 +7,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { isSnapshotLost } from '../../../adapters/codec/snapshot-store.js';
 import type { DiskStore, SnapshotFile } from '../../../adapters/storage/disk/disk-store.js';
 import { diskStore } from '../../../adapters/storage/disk/disk-store.js';
-import type { Bytes } from '../../../adapters/testing/storage-model.js';
+import type { Bytes } from '../../../adapters/tools/testing/storage-model.js';
 import { clusterOf } from '../../../lib/cluster-config.js';
 import { readSnapshot, writeSnapshot } from './byte-snapshots.js';
 import { newFolder, optionsAt } from './history.js';

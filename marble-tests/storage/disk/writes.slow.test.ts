@@ -2,8 +2,8 @@
 import type { FileHandle } from 'node:fs/promises';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { diskStore } from '../../../adapters/storage/disk/disk-store.js';
-import { storageAcceptance } from '../../../adapters/testing/storage-acceptance.js';
-import { Run } from '../../../adapters/testing/storage-run.js';
+import { storageAcceptance } from '../../../adapters/tools/testing/storage-acceptance.js';
+import { Run } from '../../../adapters/tools/testing/storage-run.js';
 import { clusterOf } from '../../../lib/cluster-config.js';
 import { emptyEntries, entriesOf } from '../../../lib/entries.js';
 import { origin } from '../../../lib/position.js';

@@ -1,7 +1,7 @@
 /** `rxraft add` waits for a node that needs long to get the data. */
 import { expect, it } from 'vitest';
-import { askUntilCaughtUp } from '../../adapters/cli/cluster-commands.js';
-import type { NodeAnswer } from '../../adapters/replica/protocol.js';
+import { askUntilCaughtUp } from '../../../adapters/tools/cli/cluster/cluster-commands.js';
+import type { NodeAnswer } from '../../../adapters/node/replica/protocol.js';
 
 it.each([
   ['notCaughtUp', 10, 1, 'changeRefused'],

@@ -1,7 +1,7 @@
 /** The flags of `start` and `node` for the archive. */
 import { resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { days, nodeOptions } from '../../adapters/cli/node-options.js';
+import { days, nodeOptions } from '../../../adapters/tools/cli/serve/node-options.js';
 
 const node = { id: 'a', data: 'data', listen: '127.0.0.1:7101', alone: true } as const;
 

@@ -4,7 +4,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { addAuthority, makeCertificates } from '../../adapters/cli/certs-command.js';
+import {
+  addAuthority,
+  makeCertificates,
+} from '../../../adapters/tools/cli/cluster/certs-command.js';
 
 let folder: string;
 

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { BehaviorSubject, filter, firstValueFrom, ReplaySubject, take, toArray } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { ChildEvent } from '../../adapters/cli/child-process.js';
-import { child } from '../../adapters/cli/child-process.js';
+import type { ChildEvent } from '../../../adapters/tools/cli/serve/child-process.js';
+import { child } from '../../../adapters/tools/cli/serve/child-process.js';
 
 let folder: string;
 beforeAll(() => (folder = mkdtempSync(join(tmpdir(), 'rxraft-'))));

@@ -1,15 +1,15 @@
 /** Which answers and failures make the client ask the next node. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { request } from './request.js';
-import type { ClientOptions } from '../../adapters/cli/client-commands.js';
-import { withCluster } from '../../adapters/cli/client-commands.js';
-import type { Answer, Request } from '../../adapters/key-value/protocol.js';
-import type { NodeAnswer, NodeRequest } from '../../adapters/replica/protocol.js';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import type { Failure } from '../../adapters/rpc/protocol.js';
-import { resultOf, valueReply } from '../rpc/answers.js';
-import { maxValueBytes } from '../../adapters/store/commands.js';
-import { scriptedSocket } from '../rpc/scripted-socket.js';
+import type { ClientOptions } from '../../../adapters/tools/cli/shell/client-commands.js';
+import { withCluster } from '../../../adapters/tools/cli/shell/client-commands.js';
+import type { Answer, Request } from '../../../adapters/data/key-value/protocol.js';
+import type { NodeAnswer, NodeRequest } from '../../../adapters/node/replica/protocol.js';
+import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
+import type { Failure } from '../../../adapters/node/rpc/protocol.js';
+import { resultOf, valueReply } from '../../node/rpc/answers.js';
+import { maxValueBytes } from '../../../adapters/data/store/commands.js';
+import { scriptedSocket } from '../../node/rpc/scripted-socket.js';
 
 const key = new Uint8Array([1]);
 const get: Request = { type: 'get', key, stale: false };

@@ -4,8 +4,8 @@ import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:net';
 import { Command } from 'commander';
 import { expect, it, onTestFinished } from 'vitest';
-import { preferLocalApp } from '../../adapters/cli/app/find-app.js';
-import { newFolder, start } from '../app/served.js';
+import { preferLocalApp } from '../../../adapters/tools/cli/app/find-app.js';
+import { newFolder, start } from '../../data/app/served.js';
 
 it('a default node that listens but gives no status keeps the command from the app', async () => {
   const folder = newFolder();

@@ -3,12 +3,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Import } from '../../adapters/cli/import/keys.js';
-import { runImport } from '../../adapters/cli/import/run.js';
-import { toText } from '../../adapters/cli/json.js';
-import { forTerminal } from '../../adapters/cli/output.js';
-import { OutcomeUnknown } from '../../adapters/errors.js';
-import { newFolder } from '../app/served.js';
+import { Import } from '../../../adapters/tools/cli/import/keys.js';
+import { runImport } from '../../../adapters/tools/cli/import/run.js';
+import { toText } from '../../../adapters/tools/cli/keys/json.js';
+import { forTerminal } from '../../../adapters/tools/cli/shell/output.js';
+import { OutcomeUnknown } from '../../../adapters/errors.js';
+import { newFolder } from '../../data/app/served.js';
 
 const good = '{"key":"é","value":"1"}';
 const put = { put: 'é', value: '1' };

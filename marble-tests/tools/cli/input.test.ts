@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { maxValueBytes } from '../../adapters/store/commands.js';
-import { InputError, keyOf, UsageError, valueOf } from '../../adapters/cli/input.js';
+import { maxValueBytes } from '../../../adapters/data/store/commands.js';
+import { InputError, keyOf, UsageError, valueOf } from '../../../adapters/tools/cli/keys/input.js';
 
 describe('a key', () => {
   it('is the UTF-8 of its text, or the bytes of its digits', () => {

@@ -2,13 +2,13 @@
 import { readFileSync } from 'node:fs';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { forTerminal } from '../../adapters/cli/output.js';
-import { linesOf } from '../../adapters/cli/watch-command.js';
-import { toNodeRequest } from '../../adapters/key-value/protocol.js';
-import { auditLabels } from '../../adapters/key-value/rights.js';
-import { AuditLog } from '../../adapters/server/security/audit.js';
-import { printable, stripControlChars } from '../../adapters/codec/text.js';
-import { newFolder } from '../storage/disk/history.js';
+import { forTerminal } from '../../../adapters/tools/cli/shell/output.js';
+import { linesOf } from '../../../adapters/tools/cli/keys/watch-command.js';
+import { toNodeRequest } from '../../../adapters/data/key-value/protocol.js';
+import { auditLabels } from '../../../adapters/data/key-value/rights.js';
+import { AuditLog } from '../../../adapters/node/server/security/audit.js';
+import { printable, stripControlChars } from '../../../adapters/codec/text.js';
+import { newFolder } from '../../storage/disk/history.js';
 
 function watched(key: Uint8Array | string, value: Uint8Array | string): string {
   const changes = [{ key: Buffer.from(key), value: Buffer.from(value) }];

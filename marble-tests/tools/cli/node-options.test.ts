@@ -1,15 +1,15 @@
 /** The flags of `start` and `node`: what they mean, and the errors for wrong ones. */
 import { resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { isLoopback } from '../../adapters/rpc/address.js';
-import { parseAddress, validateAddress } from '../../adapters/server/listen.js';
-import { UsageError } from '../../adapters/cli/input.js';
+import { isLoopback } from '../../../adapters/node/rpc/address.js';
+import { parseAddress, validateAddress } from '../../../adapters/node/server/listen.js';
+import { UsageError } from '../../../adapters/tools/cli/keys/input.js';
 import {
   clusterName,
   megabytes,
   nodeOptions,
   startMembers,
-} from '../../adapters/cli/node-options.js';
+} from '../../../adapters/tools/cli/serve/node-options.js';
 
 describe('an address', () => {
   it.each([

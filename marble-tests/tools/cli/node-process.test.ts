@@ -1,7 +1,7 @@
 /** The lines that `rxraft node` prints. */
 import { expect, it } from 'vitest';
-import { lineOf, linesToPrint } from '../../adapters/cli/node-process.js';
-import type { NetworkEvent } from '../../adapters/network/websocket/websocket-network.js';
+import { lineOf, linesToPrint } from '../../../adapters/tools/cli/serve/node-process.js';
+import type { NetworkEvent } from '../../../adapters/network/websocket/websocket-network.js';
 
 it.each<[NetworkEvent, string | null]>([
   [

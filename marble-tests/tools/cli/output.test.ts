@@ -1,12 +1,12 @@
 /** Exit codes, messages, and text that is safe for a terminal. */
 import { describe, expect, it, vi } from 'vitest';
-import type { Answer } from '../../adapters/key-value/protocol.js';
-import type { Condition } from '../../adapters/store/commands.js';
-import { adminOutcome } from '../../adapters/cli/cluster-commands.js';
-import type { KeyRequest } from '../../adapters/cli/key-commands.js';
-import { keyOutcome } from '../../adapters/cli/key-commands.js';
-import { announceWait } from '../../adapters/cli/output.js';
-import { printable, table } from '../../adapters/codec/text.js';
+import type { Answer } from '../../../adapters/data/key-value/protocol.js';
+import type { Condition } from '../../../adapters/data/store/commands.js';
+import { adminOutcome } from '../../../adapters/tools/cli/cluster/cluster-commands.js';
+import type { KeyRequest } from '../../../adapters/tools/cli/keys/key-commands.js';
+import { keyOutcome } from '../../../adapters/tools/cli/keys/key-commands.js';
+import { announceWait } from '../../../adapters/tools/cli/shell/output.js';
+import { printable, table } from '../../../adapters/codec/text.js';
 
 const key = Buffer.from('color');
 const value = new Uint8Array([0, 255]);

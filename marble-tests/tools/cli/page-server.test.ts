@@ -1,9 +1,9 @@
 /** Only the page of this server may stop and start nodes, and only with the secret. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import type { PageServer } from '../../adapters/cli/page-server.js';
-import { pageServer } from '../../adapters/cli/page-server.js';
-import { Processes } from '../../adapters/cli/child-process.js';
+import type { PageServer } from '../../../adapters/tools/cli/serve/page-server.js';
+import { pageServer } from '../../../adapters/tools/cli/serve/page-server.js';
+import { Processes } from '../../../adapters/tools/cli/serve/child-process.js';
 
 const members = { n1: '127.0.0.1:7101', n2: '127.0.0.1:7102' };
 let processes: Processes;

@@ -1,6 +1,6 @@
 /** The moments that `--at` takes. */
 import { expect, it } from 'vitest';
-import { parseMoment } from '../../adapters/cli/past/flags.js';
+import { parseMoment } from '../../../adapters/tools/cli/past/flags.js';
 
 const time = Date.UTC(2027, 2, 1, 14, 1);
 

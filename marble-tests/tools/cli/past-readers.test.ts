@@ -1,12 +1,12 @@
 /** What the commands read of the store of a past moment. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { plainValues } from '../../adapters/app/model/users.js';
-import { withReader } from '../../adapters/cli/past/readers.js';
-import { PastRecords } from '../../adapters/cli/past/records.js';
-import { DeletedShapes } from '../../adapters/cli/past/shapes.js';
-import * as flags from '../../adapters/cli/past/flags.js';
-import type { Past } from '../../adapters/archive/index.js';
-import { numberKey, Store, toBytes } from '../../adapters/store/index.js';
+import { plainValues } from '../../../adapters/data/app/model/users.js';
+import { withReader } from '../../../adapters/tools/cli/past/readers.js';
+import { PastRecords } from '../../../adapters/tools/cli/past/records.js';
+import { DeletedShapes } from '../../../adapters/tools/cli/past/shapes.js';
+import * as flags from '../../../adapters/tools/cli/past/flags.js';
+import type { Past } from '../../../adapters/data/archive/index.js';
+import { numberKey, Store, toBytes } from '../../../adapters/data/store/index.js';
 
 const { signal } = new AbortController();
 let store: Store;

@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { withSpool } from '../../adapters/cli/past/spool.js';
+import { withSpool } from '../../../adapters/tools/cli/past/spool.js';
 
 function useFolder(name = ''): string {
   const folder = fs.mkdtempSync(join(tmpdir(), 'rxraft-spool-'));

@@ -4,11 +4,11 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Subscription } from 'rxjs';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
-import { rpcServer } from '../../adapters/rpc/server.js';
-import type { NodeStatus } from '../../adapters/replica/protocol.js';
-import { nodeProtocol } from '../../adapters/replica/protocol.js';
-import { clusterReport, status } from '../../adapters/cli/status.js';
-import { freeAddresses } from '../free-addresses.js';
+import { rpcServer } from '../../../adapters/node/rpc/server.js';
+import type { NodeStatus } from '../../../adapters/node/replica/protocol.js';
+import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
+import { clusterReport, status } from '../../../adapters/tools/cli/cluster/status.js';
+import { freeAddresses } from '../../free-addresses.js';
 
 const open: (readonly [Server, Subscription])[] = [];
 

@@ -1,9 +1,9 @@
 /** Lists and ids as people type them. */
 import { Command } from 'commander';
 import { expect, it } from 'vitest';
-import { nodeList } from '../../adapters/cli/client-commands.js';
-import { acceptLists } from '../../adapters/cli/lists.js';
-import { adminOutcome } from '../../adapters/cli/cluster-commands.js';
+import { nodeList } from '../../../adapters/tools/cli/shell/client-commands.js';
+import { acceptLists } from '../../../adapters/tools/cli/shell/lists.js';
+import { adminOutcome } from '../../../adapters/tools/cli/cluster/cluster-commands.js';
 
 it.each([
   [['--nodes', 'a:1, b:2\nc:3,'], { nodes: ['a:1', 'b:2', 'c:3'] }],

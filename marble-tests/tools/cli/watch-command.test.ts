@@ -1,7 +1,7 @@
 /** What `rxraft watch` prints. */
 import { describe, expect, it } from 'vitest';
-import type { WatchAnswer } from '../../adapters/key-value/protocol.js';
-import { linesOf } from '../../adapters/cli/watch-command.js';
+import type { WatchAnswer } from '../../../adapters/data/key-value/protocol.js';
+import { linesOf } from '../../../adapters/tools/cli/keys/watch-command.js';
 
 const key = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
 

@@ -2,7 +2,7 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, it } from 'vitest';
-import { testOf } from '../../adapters/lab/as-test.js';
+import { testOf } from '../../../adapters/tools/lab/as-test.js';
 import {
   add,
   cut,
@@ -13,12 +13,12 @@ import {
   snapshot,
   start,
   write,
-} from '../../adapters/lab/lab.js';
-import { linkTo } from '../../adapters/lab/link.js';
-import { run } from '../../adapters/lab/run/run.js';
-import { scenes } from '../../adapters/lab/scenes.js';
+} from '../../../adapters/tools/lab/lab.js';
+import { linkTo } from '../../../adapters/tools/lab/link.js';
+import { run } from '../../../adapters/tools/lab/run/run.js';
+import { scenes } from '../../../adapters/tools/lab/scenes.js';
 
-const folder = fileURLToPath(new URL('../../tmp/pasted-tests', import.meta.url));
+const folder = fileURLToPath(new URL('../../../tmp/pasted-tests', import.meta.url));
 mkdirSync(folder, { recursive: true });
 afterAll(() => rmSync(folder, { recursive: true }));
 

@@ -1,16 +1,16 @@
 /** From an incident to a test, which fails with the core that has the bug, and only with that. */
 import { afterEach, expect, it } from 'vitest';
-import { testOfIncident } from '../../adapters/lab/as-test.js';
-import { incidentAround, incidentOf, rerun, unpack } from '../../adapters/lab/incident.js';
-import { recordedRun } from '../../adapters/lab/recording.js';
-import type { RunEvent } from '../../adapters/views/history.js';
-import type { Run, SentMessage } from '../../adapters/lab/run/history.js';
-import { textOfMessage } from '../../adapters/trace/turn-text.js';
-import type { Input, Message } from '../../lib/index.js';
-import type { MessageChange, ReplayedTurn } from '../../adapters/trace/replay.js';
-import { replay } from '../../adapters/trace/replay.js';
-import { Node } from '../../lib/index.js';
-import { scriptedRun } from '../trace/simulation.js';
+import { testOfIncident } from '../../../adapters/tools/lab/as-test.js';
+import { incidentAround, incidentOf, rerun, unpack } from '../../../adapters/tools/lab/incident.js';
+import { recordedRun } from '../../../adapters/tools/lab/recording.js';
+import type { RunEvent } from '../../../adapters/node/views/history.js';
+import type { Run, SentMessage } from '../../../adapters/tools/lab/run/history.js';
+import { textOfMessage } from '../../../adapters/trace/turn-text.js';
+import type { Input, Message } from '../../../lib/index.js';
+import type { MessageChange, ReplayedTurn } from '../../../adapters/trace/replay.js';
+import { replay } from '../../../adapters/trace/replay.js';
+import { Node } from '../../../lib/index.js';
+import { scriptedRun } from '../../trace/simulation.js';
 
 type Handler = (this: Node, input: Input) => void;
 const { handle } = Node.prototype as { readonly handle: Handler };

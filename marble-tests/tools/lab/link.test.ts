@@ -1,8 +1,8 @@
 /** A run as a link. */
 import { describe, expect, it } from 'vitest';
-import { lab, planOf, read, write } from '../../adapters/lab/lab.js';
-import { linkTo, placeOf } from '../../adapters/lab/link.js';
-import { scenes } from '../../adapters/lab/scenes.js';
+import { lab, planOf, read, write } from '../../../adapters/tools/lab/lab.js';
+import { linkTo, placeOf } from '../../../adapters/tools/lab/link.js';
+import { scenes } from '../../../adapters/tools/lab/scenes.js';
 
 describe('a link', () => {
   it.each(scenes.map((scene, at) => [scene.title, scene, at + 1] as const))(

@@ -1,11 +1,20 @@
 /** The matchers for runs of the lab: what they find, and what their errors show. */
 import { describe, expect, it } from 'vitest';
-import { cut, kill, lab, pause, read, resume, start, write } from '../../adapters/lab/lab.js';
-import { placeOf } from '../../adapters/lab/link.js';
-import type { LabMatchers } from '../../adapters/lab/matchers.js';
-import { labMatchers } from '../../adapters/lab/matchers.js';
-import type { Run } from '../../adapters/lab/run/history.js';
-import type { Rule } from '../../adapters/lab/run/plan.js';
+import {
+  cut,
+  kill,
+  lab,
+  pause,
+  read,
+  resume,
+  start,
+  write,
+} from '../../../adapters/tools/lab/lab.js';
+import { placeOf } from '../../../adapters/tools/lab/link.js';
+import type { LabMatchers } from '../../../adapters/tools/lab/matchers.js';
+import { labMatchers } from '../../../adapters/tools/lab/matchers.js';
+import type { Run } from '../../../adapters/tools/lab/run/history.js';
+import type { Rule } from '../../../adapters/tools/lab/run/plan.js';
 
 expect.extend(labMatchers);
 

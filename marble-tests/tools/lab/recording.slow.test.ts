@@ -1,10 +1,10 @@
 /** The traces of real nodes, as the lab shows them. */
 import { describe, expect, it } from 'vitest';
-import { recordedRun } from '../../adapters/lab/recording.js';
-import type { Run } from '../../adapters/lab/run/history.js';
-import { partsOf } from '../../adapters/lab/trace-lines.js';
-import type { Options, Simulation } from '../trace/simulation.js';
-import { scriptedRun } from '../trace/simulation.js';
+import { recordedRun } from '../../../adapters/tools/lab/recording.js';
+import type { Run } from '../../../adapters/tools/lab/run/history.js';
+import { partsOf } from '../../../adapters/tools/lab/trace-lines.js';
+import type { Options, Simulation } from '../../trace/simulation.js';
+import { scriptedRun } from '../../trace/simulation.js';
 
 const sentencesOf = ({ events }: Run): string[] => events.map(({ text }) => text);
 

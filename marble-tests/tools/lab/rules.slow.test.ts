@@ -1,9 +1,9 @@
 /** Each rule of Raft is there for a reason: without it the search finds harm, and with it none. */
 import { expect, it } from 'vitest';
-import type { Plan, Rule } from '../../adapters/lab/run/plan.js';
-import { run } from '../../adapters/lab/run/run.js';
-import { scenes } from '../../adapters/lab/scenes.js';
-import { harmOf } from '../../adapters/lab/search.js';
+import type { Plan, Rule } from '../../../adapters/tools/lab/run/plan.js';
+import { run } from '../../../adapters/tools/lab/run/run.js';
+import { scenes } from '../../../adapters/tools/lab/scenes.js';
+import { harmOf } from '../../../adapters/tools/lab/search.js';
 
 const [first] = scenes;
 

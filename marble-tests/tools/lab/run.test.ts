@@ -1,6 +1,6 @@
 /** The run of the lab: the same plan gives the same history, and nothing goes wrong in it. */
 import { describe, expect, it } from 'vitest';
-import type { LabSteps } from '../../adapters/lab/lab.js';
+import type { LabSteps } from '../../../adapters/tools/lab/lab.js';
 import {
   add,
   cut,
@@ -16,8 +16,8 @@ import {
   start,
   transfer,
   write,
-} from '../../adapters/lab/lab.js';
-import type { Run } from '../../adapters/lab/run/history.js';
+} from '../../../adapters/tools/lab/lab.js';
+import type { Run } from '../../../adapters/tools/lab/run/history.js';
 
 const options = { seed: 10, nodes: 5, until: 2000 };
 

@@ -1,10 +1,10 @@
 /** The course shows what its texts say. */
 import { expect, it } from 'vitest';
-import { kill } from '../../adapters/lab/lab.js';
-import type { Run } from '../../adapters/lab/run/history.js';
-import { run } from '../../adapters/lab/run/run.js';
-import type { Scene } from '../../adapters/lab/scenes.js';
-import { scenes } from '../../adapters/lab/scenes.js';
+import { kill } from '../../../adapters/tools/lab/lab.js';
+import type { Run } from '../../../adapters/tools/lab/run/history.js';
+import { run } from '../../../adapters/tools/lab/run/run.js';
+import type { Scene } from '../../../adapters/tools/lab/scenes.js';
+import { scenes } from '../../../adapters/tools/lab/scenes.js';
 
 const told = ({ events }: Run, mark: string): number =>
   events.filter((event) => event.mark === mark).length;

@@ -1,6 +1,6 @@
 /** The sentences of the lab say what a step has done, and count each majority that is needed. */
 import { describe, expect, it } from 'vitest';
-import type { LabSteps } from '../../adapters/lab/lab.js';
+import type { LabSteps } from '../../../adapters/tools/lab/lab.js';
 import {
   add,
   cut,
@@ -17,9 +17,9 @@ import {
   timeOut,
   transfer,
   write,
-} from '../../adapters/lab/lab.js';
-import type { Run } from '../../adapters/lab/run/history.js';
-import type { Operation } from '../../adapters/lab/run/plan.js';
+} from '../../../adapters/tools/lab/lab.js';
+import type { Run } from '../../../adapters/tools/lab/run/history.js';
+import type { Operation } from '../../../adapters/tools/lab/run/plan.js';
 
 /** n2 leads. */
 const options = { seed: 5, nodes: 3, until: 1600 };

@@ -2,7 +2,7 @@
  * The definition of linearizability for a few operations on one key: tries all orders, and all
  * outcomes of operations with an unknown one. Tests compare the checker with it.
  */
-import type { Operation } from '../../adapters/testing/linearizability/history.js';
+import type { Operation } from '../../../adapters/tools/testing/linearizability/history.js';
 
 /** The value after the operation, or undefined if the operation is not possible. */
 function after(value: string | null, operation: Operation): string | null | undefined {

@@ -1,9 +1,12 @@
 /** Calls of an asynchronous service: which outcome each has in the history. */
 import { firstValueFrom, timer, VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { CallHistory, NotDone } from '../../adapters/testing/linearizability/call-history.js';
+import {
+  CallHistory,
+  NotDone,
+} from '../../../adapters/tools/testing/linearizability/call-history.js';
 import { overSlowNetwork } from './slow-network.js';
-import { Random } from '../../adapters/testing/simulation/faults.js';
+import { Random } from '../../../adapters/tools/testing/simulation/faults.js';
 
 const put = { client: 'a', op: 'put', key: 'x', value: '1' } as const;
 const get = { client: 'b', op: 'get', key: 'x' } as const;

@@ -14,12 +14,12 @@ import {
   checkHistory,
   checkLines,
   describeFailure,
-} from '../../adapters/testing/linearizability/checker.js';
-import type { Operation } from '../../adapters/testing/linearizability/history.js';
-import { readHistory } from '../../adapters/testing/linearizability/history.js';
+} from '../../../adapters/tools/testing/linearizability/checker.js';
+import type { Operation } from '../../../adapters/tools/testing/linearizability/history.js';
+import { readHistory } from '../../../adapters/tools/testing/linearizability/history.js';
 import { randomHistory } from './random-history.js';
 import { changeRead, reads, sequentialHistory } from './sequential.js';
-import { sized } from '../search.js';
+import { sized } from '../../search.js';
 
 const scale = sized({ gate: 1, campaign: 5 });
 

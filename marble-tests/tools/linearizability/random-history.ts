@@ -1,6 +1,6 @@
 /** Generates small histories of one key with arbitrary results, of which many are faulty. */
 import * as fc from 'fast-check';
-import type { Operation } from '../../adapters/testing/linearizability/history.js';
+import type { Operation } from '../../../adapters/tools/testing/linearizability/history.js';
 
 /** Few values and times, so that operations overlap. */
 export const randomHistory: fc.Arbitrary<Operation[]> = (() => {

@@ -3,8 +3,8 @@
  * per key, and calls and returns are placed around them. Each client has one operation at a time,
  * and continues after an unknown outcome.
  */
-import { Random } from '../../adapters/testing/simulation/faults.js';
-import type { Operation } from '../../adapters/testing/linearizability/history.js';
+import { Random } from '../../../adapters/tools/testing/simulation/faults.js';
+import type { Operation } from '../../../adapters/tools/testing/linearizability/history.js';
 
 export interface HistoryOptions {
   readonly seed: number;

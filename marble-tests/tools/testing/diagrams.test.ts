@@ -2,12 +2,12 @@
 import { mergeMap, Subject } from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { clock } from '../../adapters/clock/clock.js';
-import { memoryNetwork } from '../../adapters/network/memory-network.js';
-import { customReplica } from '../../adapters/reducer/custom-replica.js';
-import { memoryStore } from '../../adapters/storage/memory-store.js';
-import { compareDiagrams, diagram, record } from '../../adapters/testing/diagrams.js';
-import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';
+import { clock } from '../../../adapters/clock/clock.js';
+import { memoryNetwork } from '../../../adapters/network/memory-network.js';
+import { customReplica } from '../../../adapters/node/reducer/custom-replica.js';
+import { memoryStore } from '../../../adapters/storage/memory-store.js';
+import { compareDiagrams, diagram, record } from '../../../adapters/tools/testing/diagrams.js';
+import { ReplicaCluster } from '../../../adapters/tools/testing/replica-cluster.js';
 
 const add = (sum: number, by: number) => ({ state: sum + by, result: sum + by });
 

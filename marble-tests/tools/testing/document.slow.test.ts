@@ -1,10 +1,13 @@
 /** Runs the tests in docs/guides/testing.md and that of `labMatchers`. */
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
-import { Snippets } from '../snippets.js';
+import { Snippets } from '../../snippets.js';
 
 const page = new Snippets('docs/guides/testing.md', 'testing');
-const matchers = readFileSync(new URL('../../adapters/lab/matchers.ts', import.meta.url), 'utf8');
+const matchers = readFileSync(
+  new URL('../../../adapters/tools/lab/matchers.ts', import.meta.url),
+  'utf8',
+);
 const [, labExample = ''] = /```ts\n([^]*?)```/.exec(matchers.replace(/^ \* ?/gm, '')) ?? [];
 
 afterAll(() => page.remove());

@@ -2,15 +2,15 @@
 import { EMPTY, of, throwError } from 'rxjs';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { defineApp, Refused } from '../../adapters/app/index.js';
-import { clock } from '../../adapters/clock/clock.js';
-import { memoryNetwork } from '../../adapters/network/memory-network.js';
-import { whileLeader } from '../../adapters/recipes/while-leader.js';
-import { customReplica } from '../../adapters/reducer/custom-replica.js';
-import { memoryStore } from '../../adapters/storage/memory-store.js';
-import { usingStore } from '../../adapters/storage/using-store.js';
-import { AppCluster } from '../../adapters/testing/app-cluster.js';
-import { diagram } from '../../adapters/testing/diagrams.js';
+import { defineApp, Refused } from '../../../adapters/data/app/index.js';
+import { clock } from '../../../adapters/clock/clock.js';
+import { memoryNetwork } from '../../../adapters/network/memory-network.js';
+import { whileLeader } from '../../../adapters/node/recipes/while-leader.js';
+import { customReplica } from '../../../adapters/node/reducer/custom-replica.js';
+import { memoryStore } from '../../../adapters/storage/memory-store.js';
+import { usingStore } from '../../../adapters/storage/using-store.js';
+import { AppCluster } from '../../../adapters/tools/testing/app-cluster.js';
+import { diagram } from '../../../adapters/tools/testing/diagrams.js';
 
 afterEach(() => vi.restoreAllMocks());
 

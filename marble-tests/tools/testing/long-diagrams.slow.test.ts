@@ -18,11 +18,11 @@ import { configure } from 'rxjs-marbles';
 import type { RunHelpers } from 'rxjs/testing';
 import { TestScheduler } from 'rxjs/testing';
 import { describe, expect, it } from 'vitest';
-import { stopAfterDiagram } from '../../adapters/clock/diagram-end.js';
-import type { Packet } from '../../adapters/network/memory-network.js';
-import { locks, whileLeader, whileLocked } from '../../adapters/recipes/index.js';
-import { compareDiagrams, diagram } from '../../adapters/testing/diagrams.js';
-import { ReplicaCluster } from '../../adapters/testing/replica-cluster.js';
+import { stopAfterDiagram } from '../../../adapters/clock/diagram-end.js';
+import type { Packet } from '../../../adapters/network/memory-network.js';
+import { locks, whileLeader, whileLocked } from '../../../adapters/node/recipes/index.js';
+import { compareDiagrams, diagram } from '../../../adapters/tools/testing/diagrams.js';
+import { ReplicaCluster } from '../../../adapters/tools/testing/replica-cluster.js';
 
 type Test = (helpers: RunHelpers) => void;
 

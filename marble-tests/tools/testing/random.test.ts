@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Random } from '../../adapters/testing/simulation/faults.js';
+import { Random } from '../../../adapters/tools/testing/simulation/faults.js';
 
 it('oneOf also chooses null and undefined', () => {
   const random = Random.of(1, 1);

@@ -2,10 +2,10 @@
 import { firstValueFrom } from 'rxjs';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { AppError, codes } from '../../adapters/app/wire/errors.js';
-import { defineApp, Refused, table } from '../../adapters/app/index.js';
-import type { AppSimulationOptions } from '../../adapters/testing/simulation/simulate-app.js';
-import { simulateApp } from '../../adapters/testing/simulation/simulate-app.js';
+import { AppError, codes } from '../../../adapters/data/app/wire/errors.js';
+import { defineApp, Refused, table } from '../../../adapters/data/app/index.js';
+import type { AppSimulationOptions } from '../../../adapters/tools/testing/simulation/simulate-app.js';
+import { simulateApp } from '../../../adapters/tools/testing/simulation/simulate-app.js';
 
 const { command, query, task, app } = defineApp({
   user: z.string(),

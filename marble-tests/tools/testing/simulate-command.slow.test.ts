@@ -1,9 +1,9 @@
 /** The command `rxraft simulate`: its output and exit codes. */
 import { Command } from 'commander';
 import { describe, expect, it } from 'vitest';
-import type { SimulateSettings } from '../../adapters/testing/campaign/command.js';
-import { addSimulateCommand } from '../../adapters/testing/campaign/command.js';
-import { raft } from '../../lib/index.js';
+import type { SimulateSettings } from '../../../adapters/tools/testing/campaign/command.js';
+import { addSimulateCommand } from '../../../adapters/tools/testing/campaign/command.js';
+import { raft } from '../../../lib/index.js';
 import { filter } from 'rxjs';
 
 interface Ran {

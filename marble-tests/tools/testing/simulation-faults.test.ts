@@ -3,15 +3,15 @@
  */
 import { Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { changedConfig } from '../../adapters/testing/simulation/nemesis.js';
-import { CommitChecker } from '../../adapters/testing/simulation/invariants/commits.js';
-import { Disk, diskStore } from '../../adapters/testing/simulation/disk.js';
-import { MessageChecker } from '../../adapters/testing/simulation/invariants/messages.js';
-import { NodeTime, VirtualTime } from '../../adapters/testing/simulation/node-time.js';
-import { NodeView } from '../../adapters/testing/simulation/invariants/node-view.js';
-import { Random } from '../../adapters/testing/simulation/faults.js';
-import type { ClusterConfig, LogEntry, StorageAction } from '../../lib/index.js';
-import { entriesOf, isJointConsensus, isVoter, origin } from '../../lib/index.js';
+import { changedConfig } from '../../../adapters/tools/testing/simulation/nemesis.js';
+import { CommitChecker } from '../../../adapters/tools/testing/simulation/invariants/commits.js';
+import { Disk, diskStore } from '../../../adapters/tools/testing/simulation/disk.js';
+import { MessageChecker } from '../../../adapters/tools/testing/simulation/invariants/messages.js';
+import { NodeTime, VirtualTime } from '../../../adapters/tools/testing/simulation/node-time.js';
+import { NodeView } from '../../../adapters/tools/testing/simulation/invariants/node-view.js';
+import { Random } from '../../../adapters/tools/testing/simulation/faults.js';
+import type { ClusterConfig, LogEntry, StorageAction } from '../../../lib/index.js';
+import { entriesOf, isJointConsensus, isVoter, origin } from '../../../lib/index.js';
 
 type Write = StorageAction<Uint8Array, Uint8Array>;
 

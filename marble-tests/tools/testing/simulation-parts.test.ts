@@ -1,12 +1,12 @@
 /** Parts of the simulator: the checkers of operations and of stores, virtual time, diagrams. */
 import { describe, expect, it } from 'vitest';
-import { diagramOf } from '../../adapters/testing/simulation/violation.js';
-import { Decisions, Random } from '../../adapters/testing/simulation/faults.js';
-import { OperationHistory } from '../../adapters/testing/simulation/invariants/operations.js';
-import { NodeTime, VirtualTime } from '../../adapters/testing/simulation/node-time.js';
-import { NodeView } from '../../adapters/testing/simulation/invariants/node-view.js';
-import type { LogEntry, StorageAction } from '../../lib/index.js';
-import { entriesOf, origin } from '../../lib/index.js';
+import { diagramOf } from '../../../adapters/tools/testing/simulation/violation.js';
+import { Decisions, Random } from '../../../adapters/tools/testing/simulation/faults.js';
+import { OperationHistory } from '../../../adapters/tools/testing/simulation/invariants/operations.js';
+import { NodeTime, VirtualTime } from '../../../adapters/tools/testing/simulation/node-time.js';
+import { NodeView } from '../../../adapters/tools/testing/simulation/invariants/node-view.js';
+import type { LogEntry, StorageAction } from '../../../lib/index.js';
+import { entriesOf, origin } from '../../../lib/index.js';
 
 /** An operation history, and the invariants that it found broken. */
 class TestHistory {

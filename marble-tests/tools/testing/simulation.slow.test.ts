@@ -5,19 +5,19 @@
 import { List, OrderedMap } from 'immutable';
 import { concatMap, filter, finalize, map, merge, Subject, tap } from 'rxjs';
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { runCampaign, type Totals } from '../../adapters/testing/campaign/campaign.js';
-import { faultKinds, Random } from '../../adapters/testing/simulation/faults.js';
-import type { Core } from '../../adapters/testing/simulation/node.js';
-import { RareFaults } from '../../adapters/testing/simulation/rare-faults.js';
-import type { SimulationOptions } from '../../adapters/testing/simulation/simulate.js';
-import { simulate } from '../../adapters/testing/simulation/simulate.js';
-import { Violation } from '../../adapters/testing/simulation/violation.js';
-import type { SimulatedInput } from '../../adapters/testing/simulation/invariants/checker.js';
-import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import { positionedEntries } from '../../lib/entries.js';
-import type { LogEntries } from '../../lib/index.js';
-import { raft } from '../../lib/index.js';
-import { scriptedRun } from '../trace/simulation.js';
+import { runCampaign, type Totals } from '../../../adapters/tools/testing/campaign/campaign.js';
+import { faultKinds, Random } from '../../../adapters/tools/testing/simulation/faults.js';
+import type { Core } from '../../../adapters/tools/testing/simulation/node.js';
+import { RareFaults } from '../../../adapters/tools/testing/simulation/rare-faults.js';
+import type { SimulationOptions } from '../../../adapters/tools/testing/simulation/simulate.js';
+import { simulate } from '../../../adapters/tools/testing/simulation/simulate.js';
+import { Violation } from '../../../adapters/tools/testing/simulation/violation.js';
+import type { SimulatedInput } from '../../../adapters/tools/testing/simulation/invariants/checker.js';
+import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
+import { positionedEntries } from '../../../lib/entries.js';
+import type { LogEntries } from '../../../lib/index.js';
+import { raft } from '../../../lib/index.js';
+import { scriptedRun } from '../../trace/simulation.js';
 
 /** A core that, from some write on, assumes that writes are durable at once. */
 function hastyFrom(sequence: number): Core {

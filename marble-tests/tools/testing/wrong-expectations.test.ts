@@ -3,9 +3,9 @@ import * as immutable from 'immutable';
 import { EMPTY, of, scan, Subject } from 'rxjs';
 import type { RunHelpers } from 'rxjs/testing';
 import { describe, expect, it, vi } from 'vitest';
-import { CommandFailed } from '../../adapters/errors.js';
-import { checkEqual } from '../../adapters/testing/check.js';
-import { diagram, record } from '../../adapters/testing/diagrams.js';
+import { CommandFailed } from '../../../adapters/errors.js';
+import { checkEqual } from '../../../adapters/tools/testing/check.js';
+import { diagram, record } from '../../../adapters/tools/testing/diagrams.js';
 
 const emits = (actual: unknown, a: unknown) =>
   diagram((m) => m.expectObservable(of(actual)).toBe('(a|)', { a }));

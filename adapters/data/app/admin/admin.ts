@@ -3,11 +3,11 @@
  * line and the dashboard both use it. Records are texts: see `record-text.ts`.
  */
 import { firstValueFrom, throwError, timeout } from 'rxjs';
-import { toText } from '../../codec/text.js';
-import { errorMessage } from '../../errors.js';
-import type { ReadOptions } from '../../replica/index.js';
-import type { Identity } from '../../server/index.js';
-import { includesRole } from '../../server/index.js';
+import { toText } from '../../../codec/text.js';
+import { errorMessage } from '../../../errors.js';
+import type { ReadOptions } from '../../../node/replica/index.js';
+import type { Identity } from '../../../node/server/index.js';
+import { includesRole } from '../../../node/server/index.js';
 import type { Range } from '../../store/index.js';
 import { maxValueBytes, withPrefix } from '../../store/index.js';
 import { NotLoaded } from '../data/app-state.js';
@@ -18,14 +18,14 @@ import type { ErrorFields } from '../wire/errors.js';
 import { AppError, codes, errorOf, publicError } from '../wire/errors.js';
 import { parseJson } from '../wire/json.js';
 import type { Lane } from '../wire/frames.js';
-import type { Cancelled } from '../leader/cancel-all.js';
-import { cancelAllCall } from '../leader/cancel-all.js';
-import { holdCall, resumeCall } from '../leader/hold.js';
+import type { Cancelled } from '../leader/background/cancel-all.js';
+import { cancelAllCall } from '../leader/background/cancel-all.js';
+import { holdCall, resumeCall } from '../leader/background/hold.js';
 import type { Sessions } from '../live/sessions.js';
 import { localCalls } from '../live/local-calls.js';
 import { procedureOf } from '../model/procedures.js';
-import type { Dismissal } from '../leader/trigger-entries.js';
-import { allowMissedCall, dismissCall } from '../leader/trigger-entries.js';
+import type { Dismissal } from '../leader/triggers/trigger-entries.js';
+import { allowMissedCall, dismissCall } from '../leader/triggers/trigger-entries.js';
 import type { Caller } from '../model/users.js';
 import { callerOf, plainValues, serverFor } from '../model/users.js';
 import { neededFieldsOf } from './checks.js';

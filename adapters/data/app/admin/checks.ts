@@ -1,5 +1,5 @@
 /** Applies the schema of a table to a record of an operator. This runs code of the app. */
-import { errorMessage } from '../../errors.js';
+import { errorMessage } from '../../../errors.js';
 import type { Key } from '../../store/index.js';
 import { keyOf, revisionOf } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';

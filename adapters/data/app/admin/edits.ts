@@ -1,6 +1,6 @@
 /** Runs the writes of an operator on the leader, as one call among the commands. */
 import type { SchedulerLike } from 'rxjs';
-import { TimeSlice } from '../../clock/slices.js';
+import { TimeSlice } from '../../../clock/slices.js';
 import type { StoredRecord } from '../../store/index.js';
 import { keyOf, revisionOf } from '../../store/index.js';
 import { nextFiring } from '../model/calendar.js';
@@ -14,11 +14,15 @@ import type { TriggerEffect } from '../data/trigger-effects.js';
 import type { App } from '../model/define.js';
 import type { ErrorFields } from '../wire/errors.js';
 import { AppError, codes, isUnavailable, Refused } from '../wire/errors.js';
-import type { Timer } from '../leader/context.js';
-import { timersOf } from '../leader/context.js';
+import type { Timer } from '../leader/commands/context.js';
+import { timersOf } from '../leader/commands/context.js';
 import type { Draft } from '../leader/draft.js';
-import { isHeldIn } from '../leader/hold.js';
-import { clearFailureAt, correctRecord, isMigratedHere } from '../leader/migration-repair.js';
+import { isHeldIn } from '../leader/background/hold.js';
+import {
+  clearFailureAt,
+  correctRecord,
+  isMigratedHere,
+} from '../leader/migrations/migration-repair.js';
 import { procedureOf } from '../model/procedures.js';
 import type { Runtime } from '../run/runtime.js';
 import { isFault } from '../run/runtime.js';

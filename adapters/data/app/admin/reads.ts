@@ -1,8 +1,8 @@
 /** Reads records for an operator, as this node has them, whether they fit their schema or not. */
 import type { SchedulerLike } from 'rxjs';
-import { TimeSlice } from '../../clock/slices.js';
+import { TimeSlice } from '../../../clock/slices.js';
 import { readableRanges } from '../../key-value/index.js';
-import type { Identity } from '../../server/index.js';
+import type { Identity } from '../../../node/server/index.js';
 import type { Range, StoredRecord } from '../../store/index.js';
 import {
   allKeys,
@@ -19,7 +19,7 @@ import type { MigrationProgress } from '../data/indexes.js';
 import { keyOfText, textOfKey, timersTable } from '../data/layout.js';
 import { withDefaults } from '../data/rows.js';
 import { AppError, codes } from '../wire/errors.js';
-import { awaitedMigration, lastPassed } from '../leader/migration-progress.js';
+import { awaitedMigration, lastPassed } from '../leader/migrations/migration-progress.js';
 import type { Runtime } from '../run/runtime.js';
 import type { FoundRecord } from './checks.js';
 import { faultOf, importFaultOf } from './checks.js';

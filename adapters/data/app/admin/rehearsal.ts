@@ -3,7 +3,7 @@
  * task or cron can run. A record that fails leaves the copy, and the migration goes on.
  */
 import { asyncScheduler } from 'rxjs';
-import { TimeSlice } from '../../clock/slices.js';
+import { TimeSlice } from '../../../clock/slices.js';
 import { keyAfter, keyOf, withPrefix } from '../../store/index.js';
 import { recordText } from './record-text.js';
 import type { AppState } from '../data/app-state.js';
@@ -18,17 +18,17 @@ import { rulesOf } from '../model/migration.js';
 import type { Migration } from '../model/table.js';
 import { Branch } from '../leader/branch.js';
 import type { Draft } from '../leader/draft.js';
-import { recordsPerBatch } from '../leader/migration-batch.js';
+import { recordsPerBatch } from '../leader/migrations/migration-batch.js';
 import type { RunLimit } from '../run/run-limit.js';
 import { RanTooLong } from '../run/run-limit.js';
 import { Statistics } from '../run/statistics.js';
 import { nodeTimes } from '../wire/time-limits.js';
 import { messageWithTrigger } from '../run/blame.js';
-import { changeTrigger, updateTriggers } from '../leader/trigger-entries.js';
-import type { TriggerReporting } from '../leader/trigger-queue.js';
-import { openPlaceOf, storeProgress } from '../leader/migration-progress.js';
-import type { Migrated } from '../leader/migration-record.js';
-import { RecordMigration } from '../leader/migration-record.js';
+import { changeTrigger, updateTriggers } from '../leader/triggers/trigger-entries.js';
+import type { TriggerReporting } from '../leader/triggers/trigger-queue.js';
+import { openPlaceOf, storeProgress } from '../leader/migrations/migration-progress.js';
+import type { Migrated } from '../leader/migrations/migration-record.js';
+import { RecordMigration } from '../leader/migrations/migration-record.js';
 
 export type RecordOutcome = keyof MigrationCounts | 'failed';
 

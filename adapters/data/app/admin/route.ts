@@ -1,13 +1,13 @@
 /** The path on a node's own port at which the command line reaches `Admin`. */
 import * as v from 'valibot';
-import { errorMessage } from '../../errors.js';
+import { errorMessage } from '../../../errors.js';
 import { maxJsonBytes, parseJson } from '../../key-value/index.js';
-import type { Identity, Reply, Route, ServerEvent } from '../../server/index.js';
-import { jsonReply } from '../../server/index.js';
+import type { Identity, Reply, Route, ServerEvent } from '../../../node/server/index.js';
+import { jsonReply } from '../../../node/server/index.js';
 import { timersTable } from '../data/layout.js';
 import { AppError, codes } from '../wire/errors.js';
-import type { Cancelled } from '../leader/cancel-all.js';
-import type { Dismissal } from '../leader/trigger-entries.js';
+import type { Cancelled } from '../leader/background/cancel-all.js';
+import type { Dismissal } from '../leader/triggers/trigger-entries.js';
 import type { Admin } from './admin.js';
 import type { Edited } from './edits.js';
 import { adminCodes } from './errors.js';

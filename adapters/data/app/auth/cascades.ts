@@ -7,7 +7,7 @@
  *     the timer      deletes the last 100 members, and the organization
  *
  * The writes of the record's trigger are kept only in the last batch. The trigger of a user still
- * sees the dependents of its batch: see leader/dependents.ts. Better Auth's routes delete sessions
+ * sees the dependents of its batch: see leader/triggers/dependents.ts. Better Auth's routes delete sessions
  * and accounts in an earlier step, so the trigger does not see those.
  */
 import type { Key } from '../../store/index.js';
@@ -16,8 +16,8 @@ import { Table } from '../data/database.js';
 import type { DeleteHook } from '../data/layout.js';
 import { beforeDelete, keyOfText } from '../data/layout.js';
 import type { Reader } from '../data/reader.js';
-import { setTimer, timersOf } from '../leader/context.js';
-import type { Dependent } from '../leader/dependents.js';
+import { setTimer, timersOf } from '../leader/commands/context.js';
+import type { Dependent } from '../leader/triggers/dependents.js';
 import type { Draft } from '../leader/draft.js';
 import type { TableDefinitions } from '../model/table.js';
 import type { Models, Row } from './models.js';

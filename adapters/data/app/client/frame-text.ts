@@ -1,5 +1,5 @@
 /** The text of the frames that a page sends. */
-import { errorMessage } from '../../errors.js';
+import { errorMessage } from '../../../errors.js';
 import { AppError, codes } from '../wire/errors.js';
 import type { ClientFrame } from '../wire/frames.js';
 import { frameJson, NotJson } from '../wire/json.js';

@@ -1,8 +1,8 @@
 /** The input of a call is what it was at the call, although the page uses it again later. */
 import type { Observable } from 'rxjs';
 import { defer, tap, throwError } from 'rxjs';
-import { stackSafe } from '../../clock/stack-safe.js';
-import { changedArguments } from '../../errors.js';
+import { stackSafe } from '../../../clock/stack-safe.js';
+import { changedArguments } from '../../../errors.js';
 import { AppError } from '../wire/errors.js';
 import { textOf } from './frame-text.js';
 import type { Screen } from './screen.js';

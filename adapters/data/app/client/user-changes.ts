@@ -1,6 +1,6 @@
 /** Tells the hooks that keep values beyond a subscription when to drop them. */
 import { Subject } from 'rxjs';
-import { shared } from '../../shared.js';
+import { shared } from '../../../shared.js';
 
 interface UserChanges {
   /** How often a client of this program has ended, or has reconnected as another user. */

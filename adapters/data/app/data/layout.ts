@@ -2,10 +2,10 @@
  * Where an app has its data in the store. A record is MessagePack at `TABLE/KEY`. The keys of
  * rxraft begin with `$`. Each node derives the entries of indexes: `#NUMBER/`, values, and the key.
  */
-import { isDate } from '../../codec/realms.js';
-import { ConfigError } from '../../../lib/config.js';
-import { textCodec } from '../../codec/values.js';
-import { errorMessage } from '../../errors.js';
+import { isDate } from '../../../codec/realms.js';
+import { ConfigError } from '../../../../lib/config.js';
+import { textCodec } from '../../../codec/values.js';
+import { errorMessage } from '../../../errors.js';
 import type { Key } from '../../store/index.js';
 import { numberBytes, numberKey, toBytes, toKey } from '../../store/index.js';
 import { jsonSchemaOf } from '../model/json-schema.js';

@@ -1,9 +1,9 @@
 /** The `read` of a node. */
 import { filter, merge, observeOn, take, timer } from 'rxjs';
-import type { Receiver } from '../../clock/virtual-time.js';
-import { promiseOf } from '../../clock/virtual-time.js';
-import { NotLeader } from '../../errors.js';
-import type { ReadOptions, ReplicaNode } from '../../replica/index.js';
+import type { Receiver } from '../../../clock/virtual-time.js';
+import { promiseOf } from '../../../clock/virtual-time.js';
+import { NotLeader } from '../../../errors.js';
+import type { ReadOptions, ReplicaNode } from '../../../node/replica/index.js';
 import { AppError, codes } from '../wire/errors.js';
 import type { AppState } from './app-state.js';
 import { NotLoaded } from './app-state.js';

@@ -1,5 +1,5 @@
 /** Describes the triggers for the status of a node. */
-import type { TriggerStatus } from '../../replica/index.js';
+import type { TriggerStatus } from '../../../node/replica/index.js';
 import { withPrefix } from '../../store/index.js';
 import type { AppState } from './app-state.js';
 import type { TriggerId, TriggerRegistry } from './triggers.js';

@@ -1,7 +1,7 @@
 /**
  * The data names its triggers, at `$triggers`. A trigger begins with the transaction that adds its
  * name. A write that would pass it by is refused, unless an operator has dismissed the trigger.
- * This file reads those entries, and leader/trigger-entries.ts writes them.
+ * This file reads those entries, and leader/triggers/trigger-entries.ts writes them.
  */
 import type { Key, StoredRecord } from '../../store/index.js';
 import { valueOf, withPrefix } from '../../store/index.js';

@@ -1,5 +1,5 @@
 /** What the data says of timers, tasks and crons: how many there are, and whether they may run. */
-import type { PendingWork, Pieces } from '../../replica/index.js';
+import type { PendingWork, Pieces } from '../../../node/replica/index.js';
 import { keyOf, snapshotWith, withPrefix } from '../../store/index.js';
 import { plainValues } from '../model/users.js';
 import type { AppState } from './app-state.js';

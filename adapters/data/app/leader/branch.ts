@@ -6,12 +6,12 @@
  * which the work ran. So it is applied only to the very state that the work saw. Otherwise it
  * changes nothing, nor do its successors.
  */
-import { randomInteger } from '../../replica/index.js';
+import { randomInteger } from '../../../node/replica/index.js';
 import type { Operation } from '../../store/index.js';
 import { encodeTransaction, valueOf } from '../../store/index.js';
 import type { AppState } from '../data/app-state.js';
 import { isIndexKey, ownKeys } from '../data/layout.js';
-import type { TriggerReporting } from './trigger-queue.js';
+import type { TriggerReporting } from './triggers/trigger-queue.js';
 import { linkOf } from '../data/chain.js';
 import type { Write } from './draft.js';
 import { Draft } from './draft.js';

@@ -15,14 +15,14 @@ import { isIndexKey, ownKeys } from '../data/layout.js';
 import { Reader } from '../data/reader.js';
 import { AppError, codes } from '../wire/errors.js';
 import { randomId } from '../wire/frames.js';
-import type { Deletion } from './dependents.js';
-import type { TriggerReporting } from './trigger-queue.js';
-import { TriggerQueue } from './trigger-queue.js';
-import type { Resize } from './login-reserve.js';
-import { loginReserveOf } from './login-reserve.js';
+import type { Deletion } from './triggers/dependents.js';
+import type { TriggerReporting } from './triggers/trigger-queue.js';
+import { TriggerQueue } from './triggers/trigger-queue.js';
+import type { Resize } from './commands/login-reserve.js';
+import { loginReserveOf } from './commands/login-reserve.js';
 import type { PendingWrites } from './pending-writes.js';
-import type { NewId } from './timer-ids.js';
-import type { TriggerScope } from './trigger-modes.js';
+import type { NewId } from './background/timer-ids.js';
+import type { TriggerScope } from './triggers/trigger-modes.js';
 
 /** A write that is not applied yet. */
 export class Write {

@@ -16,8 +16,8 @@ import {
   scan,
   tap,
 } from 'rxjs';
-import { TimeSlice } from '../../clock/slices.js';
-import type { NodeView } from '../../replica/index.js';
+import { TimeSlice } from '../../../clock/slices.js';
+import type { NodeView } from '../../../node/replica/index.js';
 import type { Key } from '../../store/index.js';
 import { intersect, keyAfter, keyOf, revisionOf, withPrefix } from '../../store/index.js';
 import { decodeRecord } from '../data/app-state.js';

@@ -19,9 +19,9 @@
  */
 import type { MonoTypeOperatorFunction, Observable, SchedulerLike } from 'rxjs';
 import { defer, filter, merge, retry, takeUntil, timer } from 'rxjs';
-import type { Receiver } from '../../clock/virtual-time.js';
-import { promiseOf } from '../../clock/virtual-time.js';
-import type { NodeView } from '../../replica/index.js';
+import type { Receiver } from '../../../clock/virtual-time.js';
+import { promiseOf } from '../../../clock/virtual-time.js';
+import type { NodeView } from '../../../node/replica/index.js';
 import { nodeTimes } from '../wire/time-limits.js';
 import type { Draft } from './draft.js';
 

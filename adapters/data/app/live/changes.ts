@@ -14,8 +14,8 @@ import {
   observeOn,
   takeUntil,
 } from 'rxjs';
-import { stackSafe } from '../../clock/stack-safe.js';
-import { errorMessage } from '../../errors.js';
+import { stackSafe } from '../../../clock/stack-safe.js';
+import { errorMessage } from '../../../errors.js';
 import { revisionAt, valueOf } from '../../store/index.js';
 import { textOfKey } from '../data/layout.js';
 import { guardMissingFields } from '../data/missing-fields.js';

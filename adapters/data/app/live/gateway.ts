@@ -12,17 +12,17 @@ import {
   timeout,
   timer,
 } from 'rxjs';
-import { promiseOf } from '../../clock/virtual-time.js';
-import { Overloaded } from '../../errors.js';
-import type { Failure, NodeAnswer, ReplicaNode } from '../../replica/index.js';
-import { ownProgram } from '../../replica/index.js';
+import { promiseOf } from '../../../clock/virtual-time.js';
+import { Overloaded } from '../../../errors.js';
+import type { Failure, NodeAnswer, ReplicaNode } from '../../../node/replica/index.js';
+import { ownProgram } from '../../../node/replica/index.js';
 import { revisionAt, toKey } from '../../store/index.js';
 import { AppError, codes } from '../wire/errors.js';
 import type { CommandFrame } from '../wire/frames.js';
 import { Lanes } from '../wire/frames.js';
-import { patienceMsFor } from '../leader/announcements.js';
-import type { Batch, CallOutcome } from '../leader/calls.js';
-import { decodeOutcomes, encodeBatch } from '../leader/calls.js';
+import { patienceMsFor } from '../leader/supervision/announcements.js';
+import type { Batch, CallOutcome } from '../leader/commands/calls.js';
+import { decodeOutcomes, encodeBatch } from '../leader/commands/calls.js';
 import type { Runtime } from '../run/runtime.js';
 import { commandTimes, nodeTimes, pageTimes } from '../wire/time-limits.js';
 import type { Caller } from '../model/users.js';

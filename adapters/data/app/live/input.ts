@@ -1,5 +1,5 @@
 /** Encodes the input of a command or query, and names the fields that prevent that. */
-import { errorMessage } from '../../errors.js';
+import { errorMessage } from '../../../errors.js';
 import { AppError } from '../wire/errors.js';
 import { plainData } from '../model/plain-data.js';
 import { invalidInput, summaryOf } from '../model/schema.js';

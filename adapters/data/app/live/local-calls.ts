@@ -1,11 +1,11 @@
 /** The commands and queries of a caller in the node's own process. */
 import { defer, map, noop, Observable, Subject } from 'rxjs';
-import { observablePromise } from '../../clock/virtual-time.js';
-import { errorMessage } from '../../errors.js';
-import { validateRequestId } from '../../replica/index.js';
+import { observablePromise } from '../../../clock/virtual-time.js';
+import { errorMessage } from '../../../errors.js';
+import { validateRequestId } from '../../../node/replica/index.js';
 import type { Calls } from '../client/api.js';
 import { overdue } from '../data/overdue.js';
-import { outcomeRevision } from '../leader/outcomes.js';
+import { outcomeRevision } from '../leader/commands/outcomes.js';
 import { procedureOf } from '../model/procedures.js';
 import type { Caller } from '../model/users.js';
 import { plainValues } from '../model/users.js';

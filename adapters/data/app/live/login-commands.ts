@@ -17,7 +17,7 @@ import {
   take,
   timer,
 } from 'rxjs';
-import { errorMessage } from '../../errors.js';
+import { errorMessage } from '../../../errors.js';
 import { readTables } from '../data/read.js';
 import { AppError, codes } from '../wire/errors.js';
 import type { TriedCommand } from './command-trial.js';

@@ -1,7 +1,7 @@
 /** One run of `authenticate`: what it has read, and how long its result holds. */
 import type { Observable } from 'rxjs';
 import { filter, merge, ReplaySubject, Subscription, take } from 'rxjs';
-import { shared } from '../../shared.js';
+import { shared } from '../../../shared.js';
 
 /** Only `connect` may store something. The other two repeat it for an open connection. */
 export type Purpose = 'connect' | 'check' | 'renewal';

@@ -1,7 +1,7 @@
 /** Tells each login when a record that it has read on this node changes. */
 import type { Subscriber } from 'rxjs';
 import { merge, Observable } from 'rxjs';
-import type { ReadOptions } from '../../replica/index.js';
+import type { ReadOptions } from '../../../node/replica/index.js';
 import type { Key } from '../../store/index.js';
 import { isBookkeeping } from '../data/layout.js';
 import type { Reader, Reads } from '../data/reader.js';

@@ -1,6 +1,6 @@
 /** Tells a page in which step its values reach a point: the frames `sync` and `track`. */
 import type { FrameId, TrackFrame } from '../wire/frames.js';
-import { outcomeRevision } from '../leader/outcomes.js';
+import { outcomeRevision } from '../leader/commands/outcomes.js';
 import type { Reply, SessionHost } from './session.js';
 
 const reached = { type: 'result', json: undefined } as const;

@@ -5,7 +5,7 @@ import type { Key } from '../../store/index.js';
 import { failure } from '../wire/answer.js';
 import { AppError, codes, publicError } from '../wire/errors.js';
 import { randomId } from '../wire/frames.js';
-import type { CallOutcome } from '../leader/calls.js';
+import type { CallOutcome } from '../leader/commands/calls.js';
 import type { PresenceInput } from '../leader/holders.js';
 import { presenceCall } from '../leader/holders.js';
 import { procedureOf } from '../model/procedures.js';

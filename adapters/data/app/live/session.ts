@@ -3,9 +3,9 @@
  * queries at one revision, and then has the results of the commands up to that revision.
  */
 import type { SchedulerLike, Subscription } from 'rxjs';
-import { textCodec } from '../../codec/values.js';
-import type { ReplicaNode } from '../../replica/index.js';
-import { digestOf } from '../../replica/index.js';
+import { textCodec } from '../../../codec/values.js';
+import type { ReplicaNode } from '../../../node/replica/index.js';
+import { digestOf } from '../../../node/replica/index.js';
 import type { Answer } from '../wire/answer.js';
 import { encodeAnswer, failure } from '../wire/answer.js';
 import { AppError, codes, publicError } from '../wire/errors.js';
@@ -18,9 +18,9 @@ import type {
   SubscribeFrame,
 } from '../wire/frames.js';
 import { closeCodes } from '../wire/frames.js';
-import type { CallOutcome } from '../leader/calls.js';
+import type { CallOutcome } from '../leader/commands/calls.js';
 import type { Runtime } from '../run/runtime.js';
-import type { Slices } from '../../clock/slices.js';
+import type { Slices } from '../../../clock/slices.js';
 import { pageTimes } from '../wire/time-limits.js';
 import type { Caller } from '../model/users.js';
 import { limitError } from '../model/users.js';

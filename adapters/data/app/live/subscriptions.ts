@@ -11,7 +11,7 @@ import { encodeAnswer, failure } from '../wire/answer.js';
 import { AppError } from '../wire/errors.js';
 import type { FrameId, SubscribeFrame } from '../wire/frames.js';
 import { pageSizes } from '../wire/frames.js';
-import type { CallOutcome } from '../leader/calls.js';
+import type { CallOutcome } from '../leader/commands/calls.js';
 import { procedureOf } from '../model/procedures.js';
 import { queryTimes } from '../wire/time-limits.js';
 import type { Caller } from '../model/users.js';

@@ -1,6 +1,6 @@
 /** The times at which a cron expression fires. */
 import { Cron } from 'croner';
-import { errorMessage } from '../../errors.js';
+import { errorMessage } from '../../../errors.js';
 
 export interface Calendar {
   readonly expression: string;

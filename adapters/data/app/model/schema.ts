@@ -1,7 +1,7 @@
 /** Checks values with any Standard Schema, and turns results into JSON. */
 import type { StandardSchemaV1 } from '@standard-schema/spec';
-import { isPromise } from '../../codec/realms.js';
-import { errorMessage } from '../../errors.js';
+import { isPromise } from '../../../codec/realms.js';
+import { errorMessage } from '../../../errors.js';
 import type { InputIssue } from '../wire/errors.js';
 import { AppError, codes, maxDetailLength } from '../wire/errors.js';
 import { textOfPath } from '../wire/json.js';

@@ -1,6 +1,6 @@
 /** Remembers which trigger has thrown an error, so that the error itself stays as it was thrown. */
-import { errorMessage } from '../../errors.js';
-import { shared } from '../../shared.js';
+import { errorMessage } from '../../../errors.js';
+import { shared } from '../../../shared.js';
 
 const triggers = /* @__PURE__ */ shared('blamedTriggers', new WeakMap<object, string>());
 

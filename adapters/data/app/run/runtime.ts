@@ -1,7 +1,7 @@
 /** What the parts of an app share on one node. */
 import { Subject } from 'rxjs';
-import type { AtTheCall } from '../../replica/index.js';
-import { atTheCall } from '../../replica/index.js';
+import type { AtTheCall } from '../../../node/replica/index.js';
+import { atTheCall } from '../../../node/replica/index.js';
 import type { OpenPageFile } from '../../store/index.js';
 import { AppState } from '../data/app-state.js';
 import type { App } from '../model/define.js';
@@ -16,8 +16,8 @@ import type { Failure, OnError } from './error-context.js';
 import { contextOf } from './error-context.js';
 import type { UserLimits } from '../model/users.js';
 import { userLimitsOf } from '../model/users.js';
-import { ConfigError } from '../../../lib/config.js';
-import { stripControlChars } from '../../codec/text.js';
+import { ConfigError } from '../../../../lib/config.js';
+import { stripControlChars } from '../../../codec/text.js';
 
 export interface RuntimeOptions {
   /**

@@ -1,6 +1,6 @@
 /** The errors of commands and queries, as their callers get them. */
-import type { Outcome } from '../../errors.js';
-import { errorMessage, RequestError } from '../../errors.js';
+import type { Outcome } from '../../../errors.js';
+import { errorMessage, RequestError } from '../../../errors.js';
 import { parseJson, strictJson } from './json.js';
 
 /** A bad field of an input. */

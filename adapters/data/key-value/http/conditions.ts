@@ -1,8 +1,8 @@
 /** Conditions on the value of a key: those of RFC 9110, §13, and those in the query. */
 import { createHash } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
-import { NotApplied } from '../../errors.js';
-import type { RouteRequest } from '../../server/http.js';
+import { NotApplied } from '../../../errors.js';
+import type { RouteRequest } from '../../../node/server/http.js';
 import type { Condition } from '../../store/index.js';
 
 const entityTag = /(?:W\/)?"[\x21\x23-\x7e\x80-\xff]*"/g;

@@ -1,8 +1,8 @@
 /** Checks queries and headers. Each function throws a NotApplied or a ReplyError. */
-import { NotApplied } from '../../errors.js';
-import type { RouteRequest } from '../../server/http.js';
-import { errorReply } from '../../server/reply.js';
-import { decodePercent } from '../../server/request.js';
+import { NotApplied } from '../../../errors.js';
+import type { RouteRequest } from '../../../node/server/http.js';
+import { errorReply } from '../../../node/server/reply.js';
+import { decodePercent } from '../../../node/server/request.js';
 import { toKey } from '../../store/index.js';
 import { secondsToMs } from '../input.js';
 import { ReplyError } from './store.js';

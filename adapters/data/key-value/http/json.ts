@@ -1,6 +1,6 @@
 /** Keys and values in JSON. */
-import type { Codec } from '../../codec/values.js';
-import { NotApplied } from '../../errors.js';
+import type { Codec } from '../../../codec/values.js';
+import { NotApplied } from '../../../errors.js';
 import { TypedTransactions } from '../typed-transactions.js';
 import type { Query } from './input.js';
 import { textIn } from './input.js';

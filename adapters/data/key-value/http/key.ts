@@ -1,8 +1,8 @@
 /** `/kv/KEY`: reads and changes one key. */
-import { NotApplied } from '../../errors.js';
-import type { RouteRequest } from '../../server/http.js';
-import type { Reply } from '../../server/reply.js';
-import { overloaded } from '../../server/reply.js';
+import { NotApplied } from '../../../errors.js';
+import type { RouteRequest } from '../../../node/server/http.js';
+import type { Reply } from '../../../node/server/reply.js';
+import { overloaded } from '../../../node/server/reply.js';
 import type { Condition, StoredEntry } from '../../store/index.js';
 import { toKey } from '../../store/index.js';
 import type { Request } from '../protocol.js';

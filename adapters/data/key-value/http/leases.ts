@@ -1,8 +1,8 @@
 /** `/leases`: grants, renews and ends leases. */
-import { randomInteger } from '../../replica/requests/command-log.js';
-import type { RouteRequest } from '../../server/http.js';
-import type { Reply } from '../../server/reply.js';
-import { jsonReply } from '../../server/reply.js';
+import { randomInteger } from '../../../node/replica/requests/command-log.js';
+import type { RouteRequest } from '../../../node/server/http.js';
+import type { Reply } from '../../../node/server/reply.js';
+import { jsonReply } from '../../../node/server/reply.js';
 import { refuseConditions } from './conditions.js';
 import { allowOnly, ttlMsIn, wholeNumber } from './input.js';
 import type { ClientStore } from './store.js';

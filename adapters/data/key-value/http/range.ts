@@ -1,8 +1,8 @@
 /** `/kv/?prefix=…`: lists, counts and deletes a range of keys. */
-import { byteCodec } from '../../codec/values.js';
-import type { RouteRequest } from '../../server/http.js';
-import type { Reply } from '../../server/reply.js';
-import { errorReply, jsonReply, unknownStatus } from '../../server/reply.js';
+import { byteCodec } from '../../../codec/values.js';
+import type { RouteRequest } from '../../../node/server/http.js';
+import type { Reply } from '../../../node/server/reply.js';
+import { errorReply, jsonReply, unknownStatus } from '../../../node/server/reply.js';
 import { requireBounds } from '../input.js';
 import type { KeyRange, ListOptions } from '../typed-transactions.js';
 import { refuseConditions } from './conditions.js';

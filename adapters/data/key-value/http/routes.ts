@@ -1,9 +1,9 @@
 /** The HTTP paths of the store. */
-import { NotApplied } from '../../errors.js';
-import type { Identity } from '../../rpc/identity.js';
-import type { Route, RouteRequest } from '../../server/http.js';
-import type { Reply } from '../../server/reply.js';
-import { errorReply, malformed } from '../../server/reply.js';
+import { NotApplied } from '../../../errors.js';
+import type { Identity } from '../../../node/rpc/identity.js';
+import type { Route, RouteRequest } from '../../../node/server/http.js';
+import type { Reply } from '../../../node/server/reply.js';
+import { errorReply, malformed } from '../../../node/server/reply.js';
 import { maxValueBytes } from '../../store/index.js';
 import { TooLarge } from '../input.js';
 import { maxJsonBytes } from '../json-text.js';

@@ -1,11 +1,11 @@
 /** `POST /txn`: a transaction as JSON. */
-import { errorMessage, NotApplied } from '../../errors.js';
-import type { RouteRequest } from '../../server/http.js';
-import type { Reply } from '../../server/reply.js';
-import { jsonReply } from '../../server/reply.js';
+import { errorMessage, NotApplied } from '../../../errors.js';
+import type { RouteRequest } from '../../../node/server/http.js';
+import type { Reply } from '../../../node/server/reply.js';
+import { jsonReply } from '../../../node/server/reply.js';
 import { isReadOnly } from '../../store/index.js';
 import { TooLarge } from '../input.js';
-import { textOf } from '../../codec/file-text.js';
+import { textOf } from '../../../codec/file-text.js';
 import { parseJson } from '../json-text.js';
 import type { TransactionRequest } from '../typed-transactions.js';
 import { refuseConditions } from './conditions.js';

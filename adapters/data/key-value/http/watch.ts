@@ -1,10 +1,10 @@
 /** `?watch`: the changes of a key or a prefix, as server-sent events. */
-import type { Codec } from '../../codec/values.js';
-import { errorMessage } from '../../errors.js';
-import type { NodeAnswer } from '../../replica/protocol.js';
-import type { ServerEvent } from '../../server/event-stream.js';
-import type { RouteRequest } from '../../server/http.js';
-import type { Reply } from '../../server/reply.js';
+import type { Codec } from '../../../codec/values.js';
+import { errorMessage } from '../../../errors.js';
+import type { NodeAnswer } from '../../../node/replica/protocol.js';
+import type { ServerEvent } from '../../../node/server/event-stream.js';
+import type { RouteRequest } from '../../../node/server/http.js';
+import type { Reply } from '../../../node/server/reply.js';
 import type { KeyChange } from '../../store/index.js';
 import { revisionAt } from '../../store/index.js';
 import type { Watched } from '../client-types.js';

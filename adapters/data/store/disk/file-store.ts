@@ -1,9 +1,9 @@
 /** A store whose records are in a file. */
 import type { Observable } from 'rxjs';
 import { Subject } from 'rxjs';
-import type { Pieces, StateFile } from '../../replica/index.js';
-import { FileFault, logFormats, Pace } from '../../replica/index.js';
-import type { OpenPageFile } from '../../storage/page-file.js';
+import type { Pieces, StateFile } from '../../../node/replica/index.js';
+import { FileFault, logFormats, Pace } from '../../../node/replica/index.js';
+import type { OpenPageFile } from '../../../storage/page-file.js';
 import { Keyspace } from '../engine/keyspace.js';
 import { isUpgradedPiece, readRecords } from '../engine/snapshot-pieces.js';
 import type { StoreOptions, Trees } from '../store.js';

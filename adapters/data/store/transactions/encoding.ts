@@ -3,8 +3,8 @@
  * operations]: MessagePack`. The leader sets the time. Decoding throws a DecodeError, and its
  * results alias the bytes.
  */
-import { DecodeError, packTemporary, unpackList } from '../../codec/message-pack.js';
-import { isCount } from '../../replica/index.js';
+import { DecodeError, packTemporary, unpackList } from '../../../codec/message-pack.js';
+import { isCount } from '../../../node/replica/index.js';
 import type { Key, Range } from '../keys.js';
 import { allKeys, numberBytes, readNumber, toBytes, toKey, writeNumber } from '../keys.js';
 import type {

@@ -3,18 +3,18 @@
  * newest one. So a new reducer can be compared with the old one before it is deployed. It holds
  * the whole log in memory.
  */
-import { ConfigError } from '../../../lib/config.js';
-import type { PositionedEntry } from '../../../lib/entries.js';
-import type { LogIndex } from '../../../lib/position.js';
-import { checksumOf } from '../../codec/checksum.js';
-import { errorMessage, ReducerVersionError } from '../../errors.js';
+import { ConfigError } from '../../../../lib/config.js';
+import type { PositionedEntry } from '../../../../lib/entries.js';
+import type { LogIndex } from '../../../../lib/position.js';
+import { checksumOf } from '../../../codec/checksum.js';
+import { errorMessage, ReducerVersionError } from '../../../errors.js';
 import type { ReplicaCodecs } from '../codecs.js';
 import { codecsOf } from '../codecs.js';
 import { ReducerMachine } from '../machine.js';
 import type { LogItem } from '../../replica/requests/command-log.js';
 import { unpackBatch } from '../../replica/requests/command-log.js';
 import { ReplicatedState } from '../../replica/state/replicated-state.js';
-import type { CommandPosition } from '../../state-machine/options.js';
+import type { CommandPosition } from '../../../state-machine/options.js';
 import type { VersionedReducer } from '../state/versions.js';
 import type { Pieces } from '../../replica/machine.js';
 

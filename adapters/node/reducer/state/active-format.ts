@@ -2,7 +2,7 @@
 import { logFormats } from '../../replica/formats.js';
 import type { MachineFormat } from '../../replica/machine.js';
 import type { MachineHead } from '../../replica/state/snapshot-head.js';
-import { shared } from '../../shared.js';
+import { shared } from '../../../shared.js';
 import type { VersionedState } from './versions.js';
 
 export class ReducerFormat implements MachineFormat {

@@ -3,13 +3,13 @@
  * place, on every node, also when it is applied again after a restart. An item of the log
  * activates the next version.
  */
-import { ConfigError } from '../../../lib/config.js';
-import { freeze, freezeState, freezeUntried } from '../../codec/freeze.js';
-import { errorMessage, ReducerVersionError } from '../../errors.js';
+import { ConfigError } from '../../../../lib/config.js';
+import { freeze, freezeState, freezeUntried } from '../../../codec/freeze.js';
+import { errorMessage, ReducerVersionError } from '../../../errors.js';
 import { misreadBy } from './misread.js';
-import type { CommandPosition, Reducer } from '../../state-machine/options.js';
-import { shownPosition } from '../../codec/shown-position.js';
-import { requireReducer } from '../../state-machine/options.js';
+import type { CommandPosition, Reducer } from '../../../state-machine/options.js';
+import { shownPosition } from '../../../codec/shown-position.js';
+import { requireReducer } from '../../../state-machine/options.js';
 import type { View } from './views.js';
 import { viewOf } from './views.js';
 

@@ -2,7 +2,7 @@
  * Hides the bookkeeping of recipes from programs. Reducers, snapshots and checksums get the whole
  * state, which must be the same on nodes of all releases.
  */
-import { shared } from '../../shared.js';
+import { shared } from '../../../shared.js';
 import { fieldsOf } from './misread.js';
 
 /** Returns the state itself if there is nothing to hide. */

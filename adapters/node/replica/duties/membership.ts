@@ -24,7 +24,7 @@ import {
   switchMap,
   timer,
 } from 'rxjs';
-import type { ClusterConfig } from '../../../lib/cluster-config.js';
+import type { ClusterConfig } from '../../../../lib/cluster-config.js';
 import {
   isJointConsensus,
   isMember,
@@ -32,11 +32,11 @@ import {
   sameIds,
   toJointConsensus,
   uniqueNodes,
-} from '../../../lib/cluster-config.js';
-import type { NodeId } from '../../../lib/position.js';
-import { observablePromise } from '../../clock/virtual-time.js';
-import { ChangeRefused, noMajority, NotLeader, OutcomeUnknown, Refused } from '../../errors.js';
-import type { StateMachine } from '../../state-machine/state-machine.js';
+} from '../../../../lib/cluster-config.js';
+import type { NodeId } from '../../../../lib/position.js';
+import { observablePromise } from '../../../clock/virtual-time.js';
+import { ChangeRefused, noMajority, NotLeader, OutcomeUnknown, Refused } from '../../../errors.js';
+import type { StateMachine } from '../../../state-machine/state-machine.js';
 import type { MemberAddress } from '../requests/command-log.js';
 import type { CurrentConfig } from '../status.js';
 import type { MembershipChange, NodeStatus } from '../protocol.js';

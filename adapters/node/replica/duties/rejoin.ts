@@ -22,10 +22,10 @@ import {
   toDemoted,
   toJointConsensus,
   uniqueNodes,
-} from '../../../lib/cluster-config.js';
-import type { LogIndex, NodeId } from '../../../lib/position.js';
-import { NotApplied } from '../../errors.js';
-import type { StateMachine } from '../../state-machine/state-machine.js';
+} from '../../../../lib/cluster-config.js';
+import type { LogIndex, NodeId } from '../../../../lib/position.js';
+import { NotApplied } from '../../../errors.js';
+import type { StateMachine } from '../../../state-machine/state-machine.js';
 import type { MemberAddress } from '../requests/command-log.js';
 import type { MembershipChanger } from './membership.js';
 import type { TrackedStatus } from '../status.js';

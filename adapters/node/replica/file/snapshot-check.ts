@@ -11,8 +11,8 @@ import {
   takeWhile,
   timer,
 } from 'rxjs';
-import { isSnapshotLost } from '../../codec/snapshot-store.js';
-import { errorMessage } from '../../errors.js';
+import { isSnapshotLost } from '../../../codec/snapshot-store.js';
+import { errorMessage } from '../../../errors.js';
 import type { NodeParts } from '../node-parts.js';
 import type { ReplicaStore } from '../options.js';
 import { saveAgain } from '../state/rescue.js';

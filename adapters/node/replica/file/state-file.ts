@@ -7,8 +7,8 @@
  * history (checkpoint.ts). Otherwise it rebuilds the file (rebuild.ts).
  */
 import type { Observable } from 'rxjs';
-import { NotApplied } from '../../errors.js';
-import { StoreError } from '../../storage/store.js';
+import { NotApplied } from '../../../errors.js';
+import { StoreError } from '../../../storage/store.js';
 import type { Loader } from '../state/loader.js';
 
 export interface StateFile extends Loader {

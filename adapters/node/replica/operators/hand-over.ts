@@ -1,8 +1,8 @@
 /** A leader that stops first hands over to another voter, so that the others need no election. */
 import type { Observable } from 'rxjs';
 import { catchError, defer, delay, identity, of, race, switchMap, tap, timer } from 'rxjs';
-import type { Priority } from '../../../lib/config.js';
-import type { StateMachine } from '../../state-machine/state-machine.js';
+import type { Priority } from '../../../../lib/config.js';
+import type { StateMachine } from '../../../state-machine/state-machine.js';
 import type { NodeParts } from '../node-parts.js';
 
 /** A leader that stops waits at most this long for another node to take over. */

@@ -1,6 +1,6 @@
 /** The stream of changes that a node sends to one client: an observer, or a watch of keys. */
-import type { LogIndex } from '../../../lib/position.js';
-import { Overloaded } from '../../errors.js';
+import type { LogIndex } from '../../../../lib/position.js';
+import { Overloaded } from '../../../errors.js';
 import type { RecentCommands } from '../recent-commands.js';
 
 export interface ChangeSource {

@@ -1,7 +1,7 @@
 /** A budget or a deadline sees the entries of earlier leaders only when they are applied. */
 import type { Observable } from 'rxjs';
 import { EMPTY, first, merge } from 'rxjs';
-import { NotLeader } from '../../errors.js';
+import { NotLeader } from '../../../errors.js';
 import type { Service } from '../machine.js';
 import type { NodeView } from '../node-view.js';
 

@@ -1,7 +1,7 @@
 /** The answers of a node to clients and to other nodes: its own, or those of the leader. */
 import { first, Subject } from 'rxjs';
-import { captureContext } from '../../clock/start-context.js';
-import { errorMessage, NotApplied } from '../../errors.js';
+import { captureContext } from '../../../clock/start-context.js';
+import { errorMessage, NotApplied } from '../../../errors.js';
 import type { Forwarding, ForwardingOptions, OnAnswer } from '../../rpc/forwarding.js';
 import { forwarding } from '../../rpc/forwarding.js';
 import type { Identity } from '../../rpc/identity.js';

@@ -5,9 +5,9 @@
  */
 import type { SchedulerLike } from 'rxjs';
 import { interval, Subscription } from 'rxjs';
-import type { LogIndex } from '../../../lib/position.js';
-import type { Receiver } from '../../clock/virtual-time.js';
-import { OutcomeUnknown } from '../../errors.js';
+import type { LogIndex } from '../../../../lib/position.js';
+import type { Receiver } from '../../../clock/virtual-time.js';
+import { OutcomeUnknown } from '../../../errors.js';
 import type { ReplicatedState } from '../state/replicated-state.js';
 import type { StatusTracker } from '../status.js';
 import type { RequestId } from './command-log.js';

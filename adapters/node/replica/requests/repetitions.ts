@@ -6,9 +6,9 @@
  *     log        -a---------
  *     answers    ----(aa)-a-      the second request waits for the first
  */
-import type { Receiver } from '../../clock/virtual-time.js';
-import { CommandFailed, OutcomeUnknown, Overloaded } from '../../errors.js';
-import { PendingMap } from '../../pending-map.js';
+import type { Receiver } from '../../../clock/virtual-time.js';
+import { CommandFailed, OutcomeUnknown, Overloaded } from '../../../errors.js';
+import { PendingMap } from '../../../pending-map.js';
 import type { OwnView } from '../duties/own-view.js';
 import type { Service } from '../machine.js';
 import { evictedBytes } from '../state/evicted-ids.js';

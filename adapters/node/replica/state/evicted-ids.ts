@@ -3,7 +3,7 @@
  * counts that time itself, so the nodes may keep different ids, and applying an entry never looks
  * here. Only the leader does, before it logs a command: see `requests/repetitions.ts`.
  */
-import { DecodeError, pack, unpackList } from '../../codec/message-pack.js';
+import { DecodeError, pack, unpackList } from '../../../codec/message-pack.js';
 import { isCount } from '../requests/command-log.js';
 import type { Answer } from './answer-queue.js';
 

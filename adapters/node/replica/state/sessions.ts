@@ -4,9 +4,9 @@
  * state: only the log may decide what it contains, or the nodes' states would differ. What it
  * evicts moves to `EvictedIds`, which is not replicated.
  */
-import { DecodeError, pack, unpackList } from '../../codec/message-pack.js';
-import { textCodec } from '../../codec/values.js';
-import { OutcomeUnknown } from '../../errors.js';
+import { DecodeError, pack, unpackList } from '../../../codec/message-pack.js';
+import { textCodec } from '../../../codec/values.js';
+import { OutcomeUnknown } from '../../../errors.js';
 import type { ParsedRequestId, RequestId } from '../requests/command-log.js';
 import { isCount } from '../requests/command-log.js';
 import type { Answer, NumberedAnswer } from './answer-queue.js';

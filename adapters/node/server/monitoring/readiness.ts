@@ -1,7 +1,7 @@
 /** Checks whether a node is ready to serve clients. */
 import { catchError, filter, firstValueFrom, from, map, of, take, timeout, timer } from 'rxjs';
-import type { LogIndex, NodeId } from '../../../lib/position.js';
-import { Overloaded } from '../../errors.js';
+import type { LogIndex, NodeId } from '../../../../lib/position.js';
+import { Overloaded } from '../../../errors.js';
 
 export interface Progress {
   readonly id: NodeId;

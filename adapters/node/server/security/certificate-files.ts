@@ -5,8 +5,8 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { ConfigError } from '../../../lib/config.js';
-import { errorMessage } from '../../errors.js';
+import { ConfigError } from '../../../../lib/config.js';
+import { errorMessage } from '../../../errors.js';
 import { parseRights } from './rights.js';
 import { pemBlocks, pemOf, readSecretText } from './secret-text.js';
 

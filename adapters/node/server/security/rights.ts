@@ -1,5 +1,5 @@
 /** What clients may do. */
-import { errorMessage } from '../../errors.js';
+import { errorMessage } from '../../../errors.js';
 import type { NodeRequest } from '../../replica/protocol.js';
 import { kindOf } from '../../replica/protocol.js';
 import type { AccessRole, Identity } from '../../rpc/identity.js';

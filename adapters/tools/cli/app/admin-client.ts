@@ -2,18 +2,18 @@
 import type * as Http from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
-import type { ExportedRows } from '../../app/admin/reads.js';
-import type { AdminRequest, AdminResults } from '../../app/admin/route.js';
-import { AppError, codes, isUnavailable } from '../../app/wire/errors.js';
-import { randomId } from '../../app/wire/frames.js';
-import { errorMessage, NotApplied, OutcomeUnknown } from '../../errors.js';
-import type { DialTls } from '../../network/websocket/options.js';
-import { distantConnectMs, nodeTimeouts } from '../../rpc/node-connection.js';
-import type { ClientFlags } from '../client-commands.js';
-import { tlsOf } from '../client-commands.js';
-import { readAll } from '../input.js';
-import { readLines } from '../lines.js';
-import type { Selection } from '../selection.js';
+import type { ExportedRows } from '../../../data/app/admin/reads.js';
+import type { AdminRequest, AdminResults } from '../../../data/app/admin/route.js';
+import { AppError, codes, isUnavailable } from '../../../data/app/wire/errors.js';
+import { randomId } from '../../../data/app/wire/frames.js';
+import { errorMessage, NotApplied, OutcomeUnknown } from '../../../errors.js';
+import type { DialTls } from '../../../network/websocket/options.js';
+import { distantConnectMs, nodeTimeouts } from '../../../node/rpc/node-connection.js';
+import type { ClientFlags } from '../shell/client-commands.js';
+import { tlsOf } from '../shell/client-commands.js';
+import { readAll } from '../keys/input.js';
+import { readLines } from '../shell/lines.js';
+import type { Selection } from '../export/selection.js';
 
 const replySchema = v.object({
   result: v.optional(v.unknown()),

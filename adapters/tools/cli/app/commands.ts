@@ -1,13 +1,13 @@
 /** The commands that only apps have: `tables`, `run`, `dismiss`, and those for their work. */
 import type { Command } from 'commander';
-import type { TableSummary } from '../../app/admin/reads.js';
-import { AppError } from '../../app/wire/errors.js';
-import { stripControlChars, stripControlCharsInLines, table, toJson } from '../../codec/text.js';
-import { textOf } from '../../codec/file-text.js';
-import type { ClientFlags } from '../client-commands.js';
-import { client, keyCommand } from '../client-commands.js';
-import { InputError, valueOf } from '../input.js';
-import { writeOutput } from '../output.js';
+import type { TableSummary } from '../../../data/app/admin/reads.js';
+import { AppError } from '../../../data/app/wire/errors.js';
+import { stripControlChars, stripControlCharsInLines, table, toJson } from '../../../codec/text.js';
+import { textOf } from '../../../codec/file-text.js';
+import type { ClientFlags } from '../shell/client-commands.js';
+import { client, keyCommand } from '../shell/client-commands.js';
+import { InputError, valueOf } from '../keys/input.js';
+import { writeOutput } from '../shell/output.js';
 import { addPastOptions } from '../past/flags.js';
 import type { ReaderFlags } from '../past/readers.js';
 import { withReader } from '../past/readers.js';

@@ -1,16 +1,16 @@
 /** What `export` does with an app: it writes the records of one revision as JSON Lines. */
-import { adminCodes } from '../../app/admin/errors.js';
-import { timersTable } from '../../app/data/layout.js';
-import { AppError } from '../../app/wire/errors.js';
-import { isStandardOutput } from '../../server/output-file.js';
-import { writeExport } from '../export-output.js';
-import { InputError } from '../input.js';
+import { adminCodes } from '../../../data/app/admin/errors.js';
+import { timersTable } from '../../../data/app/data/layout.js';
+import { AppError } from '../../../data/app/wire/errors.js';
+import { isStandardOutput } from '../../../node/server/output-file.js';
+import { writeExport } from '../export/export-output.js';
+import { InputError } from '../keys/input.js';
 import type { PastFlags } from '../past/flags.js';
 import { printNote } from '../past/flags.js';
 import { isFileName, requireOutside } from '../past/output-path.js';
-import { SecretFilter } from '../secret-tables.js';
-import type { SelectionFlags } from '../selection.js';
-import { prefixesOf, selectionOf } from '../selection.js';
+import { SecretFilter } from '../export/secret-tables.js';
+import type { SelectionFlags } from '../export/selection.js';
+import { prefixesOf, selectionOf } from '../export/selection.js';
 import type { RecordReader } from './reader.js';
 import { faultLine, lineOf, recordCount, triggeredLineOf } from './text.js';
 

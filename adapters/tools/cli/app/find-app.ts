@@ -3,12 +3,12 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
 import type { Command } from 'commander';
-import { defaultAddress } from '../../app/admin/default-address.js';
-import type { Failure } from '../../rpc/protocol.js';
-import { failureError, isFailure } from '../../rpc/protocol.js';
-import { askStatus } from '../../server/ask-node.js';
-import type { ClientFlags } from '../client-commands.js';
-import { tlsOf, withClusterOf } from '../client-commands.js';
+import { defaultAddress } from '../../../data/app/admin/default-address.js';
+import type { Failure } from '../../../node/rpc/protocol.js';
+import { failureError, isFailure } from '../../../node/rpc/protocol.js';
+import { askStatus } from '../../../node/server/ask-node.js';
+import type { ClientFlags } from '../shell/client-commands.js';
+import { tlsOf, withClusterOf } from '../shell/client-commands.js';
 import { readsPast } from '../past/flags.js';
 
 interface RawFlags extends ClientFlags {

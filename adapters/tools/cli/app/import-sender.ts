@@ -1,11 +1,11 @@
 /** Sends the parts of one import, and reports what triggers have done in it. */
-import type { Edit, Edited } from '../../app/admin/edits.js';
-import { adminCodes } from '../../app/admin/errors.js';
-import type { ImportProgress } from '../../app/admin/import-part.js';
-import type { TableSummary } from '../../app/admin/reads.js';
-import type { TriggerEffect } from '../../app/data/trigger-effects.js';
-import { describeEffects, sumOfEffects } from '../../app/data/trigger-effects.js';
-import type { TriggerMode } from '../../app/model/migration.js';
+import type { Edit, Edited } from '../../../data/app/admin/edits.js';
+import { adminCodes } from '../../../data/app/admin/errors.js';
+import type { ImportProgress } from '../../../data/app/admin/import-part.js';
+import type { TableSummary } from '../../../data/app/admin/reads.js';
+import type { TriggerEffect } from '../../../data/app/data/trigger-effects.js';
+import { describeEffects, sumOfEffects } from '../../../data/app/data/trigger-effects.js';
+import type { TriggerMode } from '../../../data/app/model/migration.js';
 import type { AdminClient } from './admin-client.js';
 
 export class ImportSender {

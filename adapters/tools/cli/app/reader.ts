@@ -1,7 +1,13 @@
 /** What the commands need to read the records of an app, from a cluster or from past data. */
-import type { ExportedRows, ListOptions, Row, Rows, TableSummary } from '../../app/admin/reads.js';
-import type { ClientFlags } from '../client-commands.js';
-import type { Selection } from '../selection.js';
+import type {
+  ExportedRows,
+  ListOptions,
+  Row,
+  Rows,
+  TableSummary,
+} from '../../../data/app/admin/reads.js';
+import type { ClientFlags } from '../shell/client-commands.js';
+import type { Selection } from '../export/selection.js';
 import { AdminClient } from './admin-client.js';
 import type { Place } from './text.js';
 

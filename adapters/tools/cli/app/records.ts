@@ -1,14 +1,14 @@
 /** What `get`, `put`, `delete` and `list` do with the records of an app. */
 import { isDeepStrictEqual } from 'node:util';
-import type { Edit, Edited } from '../../app/admin/edits.js';
-import { adminCodes } from '../../app/admin/errors.js';
-import type { Row } from '../../app/admin/reads.js';
-import { parseRecord, recordText } from '../../app/admin/record-text.js';
-import { textOf } from '../../codec/file-text.js';
-import type { ClientFlags } from '../client-commands.js';
-import { InputError, UsageError } from '../input.js';
-import { writeOutput } from '../output.js';
-import { SecretFilter } from '../secret-tables.js';
+import type { Edit, Edited } from '../../../data/app/admin/edits.js';
+import { adminCodes } from '../../../data/app/admin/errors.js';
+import type { Row } from '../../../data/app/admin/reads.js';
+import { parseRecord, recordText } from '../../../data/app/admin/record-text.js';
+import { textOf } from '../../../codec/file-text.js';
+import type { ClientFlags } from '../shell/client-commands.js';
+import { InputError, UsageError } from '../keys/input.js';
+import { writeOutput } from '../shell/output.js';
+import { SecretFilter } from '../export/secret-tables.js';
 import { AdminClient } from './admin-client.js';
 import type { ReadFlags, RecordReader } from './reader.js';
 import { liveRecords } from './reader.js';

@@ -1,19 +1,19 @@
 /** Records and refusals, as people type and read them. */
-import { adminCodes, keepUnknownHint } from '../../app/admin/errors.js';
-import type { Row } from '../../app/admin/reads.js';
+import { adminCodes, keepUnknownHint } from '../../../data/app/admin/errors.js';
+import type { Row } from '../../../data/app/admin/reads.js';
 import {
   fromTagged,
   recordText,
   requireExactIntegers,
   tagExamples,
-} from '../../app/admin/record-text.js';
-import type { ErrorFields } from '../../app/wire/errors.js';
-import { codes } from '../../app/wire/errors.js';
-import { counted, stripControlChars, toText } from '../../codec/text.js';
-import { errorMessage } from '../../errors.js';
-import { TooLarge } from '../../key-value/input.js';
-import { parseJson } from '../../key-value/json-text.js';
-import { InputError, UsageError } from '../input.js';
+} from '../../../data/app/admin/record-text.js';
+import type { ErrorFields } from '../../../data/app/wire/errors.js';
+import { codes } from '../../../data/app/wire/errors.js';
+import { counted, stripControlChars, toText } from '../../../codec/text.js';
+import { errorMessage } from '../../../errors.js';
+import { TooLarge } from '../../../data/key-value/input.js';
+import { parseJson } from '../../../data/key-value/json-text.js';
+import { InputError, UsageError } from '../keys/input.js';
 
 export type Place = Pick<Row, 'table' | 'key'>;
 

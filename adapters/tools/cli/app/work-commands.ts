@@ -1,14 +1,14 @@
 /** The commands for the timers, tasks and crons of an app. */
 import type { Command } from 'commander';
-import { timersTable } from '../../app/data/layout.js';
-import { AppError } from '../../app/wire/errors.js';
-import { counted, stripControlChars, toText } from '../../codec/text.js';
-import { errorMessage, OutcomeUnknown } from '../../errors.js';
-import type { ClientFlags } from '../client-commands.js';
-import { client, keyCommand } from '../client-commands.js';
-import { InputError, UsageError } from '../input.js';
-import { writeOutput } from '../output.js';
-import { withProgress } from '../progress.js';
+import { timersTable } from '../../../data/app/data/layout.js';
+import { AppError } from '../../../data/app/wire/errors.js';
+import { counted, stripControlChars, toText } from '../../../codec/text.js';
+import { errorMessage, OutcomeUnknown } from '../../../errors.js';
+import type { ClientFlags } from '../shell/client-commands.js';
+import { client, keyCommand } from '../shell/client-commands.js';
+import { InputError, UsageError } from '../keys/input.js';
+import { writeOutput } from '../shell/output.js';
+import { withProgress } from '../shell/progress.js';
 import { AdminClient } from './admin-client.js';
 import { applyEdit } from './records.js';
 

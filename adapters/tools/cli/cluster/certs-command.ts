@@ -5,13 +5,13 @@ import { mkdir, readdir, rename, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import type { Command } from 'commander';
-import { errorMessage } from '../errors.js';
-import { parseRights } from '../server/security/rights.js';
-import { pemBlocks, readSecretText } from '../server/security/secret-text.js';
-import { interruptible } from '../server/interrupt.js';
-import { parseAddress } from '../server/listen.js';
-import { InputError, UsageError } from './input.js';
-import { peersOf, positiveInteger } from './node-options.js';
+import { errorMessage } from '../../../errors.js';
+import { parseRights } from '../../../node/server/security/rights.js';
+import { pemBlocks, readSecretText } from '../../../node/server/security/secret-text.js';
+import { interruptible } from '../../../node/server/interrupt.js';
+import { parseAddress } from '../../../node/server/listen.js';
+import { InputError, UsageError } from '../keys/input.js';
+import { peersOf, positiveInteger } from '../serve/node-options.js';
 
 type Library = typeof import('@peculiar/x509');
 

@@ -1,19 +1,25 @@
 /** The commands for operators: status, membership, snapshots. */
 import type { Command } from 'commander';
-import { validateNodeId } from '../../lib/cluster-config.js';
-import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
-import { distantConnectMs } from '../rpc/node-connection.js';
-import type { Failure } from '../rpc/protocol.js';
-import { isFailure } from '../rpc/protocol.js';
-import { validateNodeAddress } from '../server/listen.js';
-import type { ClientFlags } from './client-commands.js';
-import { client, tlsOf, withCluster, withClusterOf } from './client-commands.js';
-import { UsageError } from './input.js';
-import type { Outcome } from './output.js';
-import { announceWait, failureOutcome, outcome, report, unexpectedAnswer } from './output.js';
+import { validateNodeId } from '../../../../lib/cluster-config.js';
+import type { NodeAnswer, NodeRequest } from '../../../node/replica/protocol.js';
+import { distantConnectMs } from '../../../node/rpc/node-connection.js';
+import type { Failure } from '../../../node/rpc/protocol.js';
+import { isFailure } from '../../../node/rpc/protocol.js';
+import { validateNodeAddress } from '../../../node/server/listen.js';
+import type { ClientFlags } from '../shell/client-commands.js';
+import { client, tlsOf, withCluster, withClusterOf } from '../shell/client-commands.js';
+import { UsageError } from '../keys/input.js';
+import type { Outcome } from '../shell/output.js';
+import {
+  announceWait,
+  failureOutcome,
+  outcome,
+  report,
+  unexpectedAnswer,
+} from '../shell/output.js';
 import type { StatusFlags } from './status.js';
 import { clusterReport, status } from './status.js';
-import { printable, stripControlChars, table } from '../codec/text.js';
+import { printable, stripControlChars, table } from '../../../codec/text.js';
 
 /** A snapshot of a large state takes minutes while clients write. */
 const snapshotTimeoutSeconds = 300;

@@ -3,14 +3,14 @@ import { request } from 'node:https';
 import type { Command } from 'commander';
 import { firstValueFrom, Observable, timeout } from 'rxjs';
 import * as v from 'valibot';
-import { errorMessage } from '../errors.js';
-import type { DialTls } from '../network/websocket/options.js';
-import { loginPath } from '../server/security/login.js';
-import { distantConnectMs } from '../rpc/node-connection.js';
-import type { ClientFlags } from './client-commands.js';
-import { client, tlsOf } from './client-commands.js';
-import { InputError, UsageError } from './input.js';
-import { announceWait } from './output.js';
+import { errorMessage } from '../../../errors.js';
+import type { DialTls } from '../../../network/websocket/options.js';
+import { loginPath } from '../../../node/server/security/login.js';
+import { distantConnectMs } from '../../../node/rpc/node-connection.js';
+import type { ClientFlags } from '../shell/client-commands.js';
+import { client, tlsOf } from '../shell/client-commands.js';
+import { InputError, UsageError } from '../keys/input.js';
+import { announceWait } from '../shell/output.js';
 
 const answerSchema = v.partial(
   v.object({ path: v.string(), error: v.object({ message: v.string() }) }),

@@ -2,15 +2,15 @@
 import { existsSync, lstatSync, realpathSync } from 'node:fs';
 import { getHeapStatistics } from 'node:v8';
 import type { Command } from 'commander';
-import type { RecordedInput } from '../trace/turn-text.js';
-import { summaryOf, textOfMessage } from '../trace/turn-text.js';
-import type { ReplayedTurn } from '../trace/replay.js';
-import { errorMessage } from '../errors.js';
-import { lossyTextOf } from '../codec/file-text.js';
-import { stripControlCharsInLines } from '../codec/text.js';
-import { InputError, readAll } from './input.js';
-import { openInput } from './lines.js';
-import { exitCodes } from './output.js';
+import type { RecordedInput } from '../../../trace/turn-text.js';
+import { summaryOf, textOfMessage } from '../../../trace/turn-text.js';
+import type { ReplayedTurn } from '../../../trace/replay.js';
+import { errorMessage } from '../../../errors.js';
+import { lossyTextOf } from '../../../codec/file-text.js';
+import { stripControlCharsInLines } from '../../../codec/text.js';
+import { InputError, readAll } from '../keys/input.js';
+import { openInput } from '../shell/lines.js';
+import { exitCodes } from '../shell/output.js';
 
 export function addReplayCommand(program: Command): void {
   program
@@ -18,7 +18,7 @@ export function addReplayCommand(program: Command): void {
     .description('Repeat what nodes have recorded with --record, step by step.')
     .argument('<files...>', 'the recordings of one or more nodes')
     .action(async (files: string[]) => {
-      const { isRecording, replay } = await import('../trace/replay.js');
+      const { isRecording, replay } = await import('../../../trace/replay.js');
       const texts: string[] = [];
       for (const path of new Set(files.flatMap(pathsOf))) {
         const text = await textOf(path);

@@ -1,22 +1,22 @@
 /** The command `export`: writes keys as JSON Lines, in batches. */
 import type { Command } from 'commander';
 import { Option } from 'commander';
-import { exportRecords } from './app/export.js';
-import { rawHelp } from './app/find-app.js';
-import { keyCommand } from './client-commands.js';
+import { exportRecords } from '../app/export.js';
+import { rawHelp } from '../app/find-app.js';
+import { keyCommand } from '../shell/client-commands.js';
 import { writeExport } from './export-output.js';
-import { UsageError } from './input.js';
-import { toJson } from './json.js';
-import { addPastOptions, parseMoment } from './past/flags.js';
-import { isFileName, requireOutside } from './past/output-path.js';
-import type { ReaderFlags } from './past/readers.js';
-import { withReader } from './past/readers.js';
+import { UsageError } from '../keys/input.js';
+import { toJson } from '../keys/json.js';
+import { addPastOptions, parseMoment } from '../past/flags.js';
+import { isFileName, requireOutside } from '../past/output-path.js';
+import type { ReaderFlags } from '../past/readers.js';
+import { withReader } from '../past/readers.js';
 import { SecretFilter, secretsHelp } from './secret-tables.js';
 import type { SelectionFlags } from './selection.js';
 import { noTables, parseTables } from './selection.js';
-import { exportSqlite } from './sqlite/export.js';
-import type { KeyReader } from './store.js';
-import { jsonKey, keyCount } from './store.js';
+import { exportSqlite } from '../sqlite/export.js';
+import type { KeyReader } from '../keys/store.js';
+import { jsonKey, keyCount } from '../keys/store.js';
 
 const help = `
 For an app, the export shows one moment, and has no timers.
@@ -83,7 +83,7 @@ export function addExportCommand(program: Command): void {
           throw new UsageError(
             '--deleted needs --from with an archive, or the folder of a stopped node',
           );
-        const { exportDeleted } = await import('./past/deletions.js');
+        const { exportDeleted } = await import('../past/deletions.js');
         return exportDeleted(flags.from, [first, args[1]], flags);
       }
       await withReader(flags, {

@@ -1,8 +1,8 @@
 /** Writes an export to a file or to standard output, and shows its progress. */
-import { errorMessage } from '../errors.js';
-import { isStandardOutput, writeOutputFile } from '../server/output-file.js';
-import { writeOutput } from './output.js';
-import { withProgress } from './progress.js';
+import { errorMessage } from '../../../errors.js';
+import { isStandardOutput, writeOutputFile } from '../../../node/server/output-file.js';
+import { writeOutput } from '../shell/output.js';
+import { withProgress } from '../shell/progress.js';
 
 export async function writeExport(
   pieces: AsyncIterable<string>,

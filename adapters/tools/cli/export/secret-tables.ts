@@ -1,9 +1,9 @@
 /** Keeps the secret tables that a command has not asked for out of its output. */
-import { timersTable } from '../app/data/layout.js';
-import { toKey } from '../store/index.js';
-import type { JsonBytes } from './json.js';
-import { jsonBytes } from './json.js';
-import { printNote } from './past/flags.js';
+import { timersTable } from '../../../data/app/data/layout.js';
+import { toKey } from '../../../data/store/index.js';
+import type { JsonBytes } from '../keys/json.js';
+import { jsonBytes } from '../keys/json.js';
+import { printNote } from '../past/flags.js';
 
 export interface SecretFlags {
   readonly secrets?: true;

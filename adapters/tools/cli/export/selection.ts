@@ -1,7 +1,7 @@
 /** Which records an export has, and where it goes. */
 import { InvalidArgumentError } from 'commander';
-import { UsageError } from './input.js';
-import { isFileName } from './past/output-path.js';
+import { UsageError } from '../keys/input.js';
+import { isFileName } from '../past/output-path.js';
 import type { SecretFlags } from './secret-tables.js';
 
 /** A prefix of `TABLE/KEY`, or the names of tables in the order of the export. */

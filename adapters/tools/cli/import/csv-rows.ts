@@ -2,8 +2,8 @@
 import type { Info, Options } from 'csv-parse';
 import { Parser } from 'csv-parse';
 import { parse } from 'csv-parse/sync';
-import { maxJsonBytes } from '../../key-value/json-text.js';
-import { InputError } from '../input.js';
+import { maxJsonBytes } from '../../../data/key-value/json-text.js';
+import { InputError } from '../keys/input.js';
 import { utf8Text } from './encoding.js';
 import { foldCase } from './letter-case.js';
 import type { Position } from './position.js';

@@ -1,15 +1,15 @@
 /** The command `import`, for the records of an app and the keys of a store. */
 import type { Command } from 'commander';
 import { Option } from 'commander';
-import { triggerModes } from '../app/model/migration.js';
-import { isApp, keepUnknownHelp } from './app/find-app.js';
-import type { ImportFlags } from './app/import.js';
-import { keyCommand } from './client-commands.js';
-import { form, Import } from './import/keys.js';
-import { addRowFlags, pairsOf, rowFlagsOf } from './import/row-flags.js';
-import { runImport } from './import/run.js';
-import { UsageError } from './input.js';
-import { withStore } from './store.js';
+import { triggerModes } from '../../../data/app/model/migration.js';
+import { isApp, keepUnknownHelp } from '../app/find-app.js';
+import type { ImportFlags } from '../app/import.js';
+import { keyCommand } from '../shell/client-commands.js';
+import { form, Import } from './keys.js';
+import { addRowFlags, pairsOf, rowFlagsOf } from './row-flags.js';
+import { runImport } from './run.js';
+import { UsageError } from '../keys/input.js';
+import { withStore } from '../keys/store.js';
 
 const help = `
 The import replaces records and keys that exist, unless you give --missing.
@@ -89,7 +89,7 @@ export function addImportCommand(program: Command): void {
       if (flags.rest !== undefined && !flags.missing)
         throw new UsageError('--rest needs --missing');
       if (args.length <= 2 && (await isApp(flags))) {
-        const { importRecords } = await import('./app/import.js');
+        const { importRecords } = await import('../app/import.js');
         return importRecords([file, args[1]], flags);
       }
       if (args.length <= 2 && rowFlagsOf(flags))

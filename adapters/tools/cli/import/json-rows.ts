@@ -3,11 +3,11 @@
  * streaming parser would refuse a comma after the last object, and could not go on after an invalid
  * one, as `--missing` does.
  */
-import { requireRoom } from '../../app/admin/record-text.js';
-import type { Fields } from '../../app/data/rows.js';
-import { maxJsonBytes } from '../../key-value/json-text.js';
-import { maxValueBytes } from '../../store/index.js';
-import { InputError } from '../input.js';
+import { requireRoom } from '../../../data/app/admin/record-text.js';
+import type { Fields } from '../../../data/app/data/rows.js';
+import { maxJsonBytes } from '../../../data/key-value/json-text.js';
+import { maxValueBytes } from '../../../data/store/index.js';
+import { InputError } from '../keys/input.js';
 import { utf8Text } from './encoding.js';
 import type { Position } from './position.js';
 import type { RecordRoom } from './record-room.js';

@@ -3,20 +3,20 @@
  * key that the client may not write stops the import, also with `--missing`.
  */
 import * as v from 'valibot';
-import { asUtf8 } from '../../codec/file-text.js';
-import { stripControlChars } from '../../codec/text.js';
-import { errorMessage } from '../../errors.js';
-import { TooLarge } from '../../key-value/input.js';
-import { parseJson } from '../../key-value/json-text.js';
-import { TypedTransactions } from '../../key-value/typed-transactions.js';
-import { limits, validateTransaction } from '../../store/index.js';
+import { asUtf8 } from '../../../codec/file-text.js';
+import { stripControlChars } from '../../../codec/text.js';
+import { errorMessage } from '../../../errors.js';
+import { TooLarge } from '../../../data/key-value/input.js';
+import { parseJson } from '../../../data/key-value/json-text.js';
+import { TypedTransactions } from '../../../data/key-value/typed-transactions.js';
+import { limits, validateTransaction } from '../../../data/store/index.js';
 import { leftCount } from '../app/text.js';
-import { InputError } from '../input.js';
-import { jsonBytes, toJson, toText } from '../json.js';
-import type { RawLine } from '../lines.js';
-import { readLines } from '../lines.js';
-import type { JsonStore } from '../store.js';
-import { keyCount } from '../store.js';
+import { InputError } from '../keys/input.js';
+import { jsonBytes, toJson, toText } from '../keys/json.js';
+import type { RawLine } from '../shell/lines.js';
+import { readLines } from '../shell/lines.js';
+import type { JsonStore } from '../keys/store.js';
+import { keyCount } from '../keys/store.js';
 import type { Put } from './missing-keys.js';
 import { putMissing } from './missing-keys.js';
 import type { MissingOptions } from './rest.js';

@@ -1,9 +1,9 @@
 /** What `import --missing` does with a batch for a store. */
-import { NotApplied } from '../../errors.js';
-import { limits, toKey } from '../../store/index.js';
-import type { JsonBytes } from '../json.js';
-import { jsonBytes } from '../json.js';
-import type { JsonStore } from '../store.js';
+import { NotApplied } from '../../../errors.js';
+import { limits, toKey } from '../../../data/store/index.js';
+import type { JsonBytes } from '../keys/json.js';
+import { jsonBytes } from '../keys/json.js';
+import type { JsonStore } from '../keys/store.js';
 
 type Store = Pick<JsonStore, 'transaction'>;
 

@@ -1,9 +1,9 @@
 /** Makes records of the rows that another system has written. */
-import type { JsonSchema } from '../../app/model/json-schema.js';
-import type { Fields } from '../../app/data/rows.js';
-import { fieldOf } from '../../app/data/rows.js';
-import { errorMessage } from '../../errors.js';
-import { InputError } from '../input.js';
+import type { JsonSchema } from '../../../data/app/model/json-schema.js';
+import type { Fields } from '../../../data/app/data/rows.js';
+import { fieldOf } from '../../../data/app/data/rows.js';
+import { errorMessage } from '../../../errors.js';
+import { InputError } from '../keys/input.js';
 import type { Cell, Cells } from './csv-rows.js';
 import { csvRows, dialectOf } from './csv-rows.js';
 import { openUtf8 } from './encoding.js';

@@ -1,9 +1,9 @@
 /** The lines that `import --missing` has not brought back. */
-import { counted } from '../../codec/text.js';
-import { errorMessage, OutcomeUnknown } from '../../errors.js';
-import type { Write } from '../../server/output-file.js';
-import { writeOutputFile } from '../../server/output-file.js';
-import { InputError } from '../input.js';
+import { counted } from '../../../codec/text.js';
+import { errorMessage, OutcomeUnknown } from '../../../errors.js';
+import type { Write } from '../../../node/server/output-file.js';
+import { writeOutputFile } from '../../../node/server/output-file.js';
+import { InputError } from '../keys/input.js';
 
 export interface MissingOptions {
   /** Leaves existing records alone, and goes on after a refused line. */

@@ -1,10 +1,10 @@
 /** Runs the import of a file, and prints its progress and its result. */
 import { realpath, stat } from 'node:fs/promises';
-import { isStandardOutput } from '../../server/output-file.js';
-import { UsageError } from '../input.js';
-import { openInput } from '../lines.js';
+import { isStandardOutput } from '../../../node/server/output-file.js';
+import { UsageError } from '../keys/input.js';
+import { openInput } from '../shell/lines.js';
 import { printNote } from '../past/flags.js';
-import { withProgress } from '../progress.js';
+import { withProgress } from '../shell/progress.js';
 
 export interface ImportJob {
   readonly summary: string;

@@ -1,8 +1,8 @@
 /** Gives the values of a row the types of their fields. */
-import { fromTagged, maxDepth, tagExamples } from '../../app/admin/record-text.js';
-import type { Fields } from '../../app/data/rows.js';
-import { fieldOf } from '../../app/data/rows.js';
-import { InputError } from '../input.js';
+import { fromTagged, maxDepth, tagExamples } from '../../../data/app/admin/record-text.js';
+import type { Fields } from '../../../data/app/data/rows.js';
+import { fieldOf } from '../../../data/app/data/rows.js';
+import { InputError } from '../keys/input.js';
 import type { Cell } from './csv-rows.js';
 import { parseExactly } from './json-rows.js';
 import { RecordRoom } from './record-room.js';

@@ -2,8 +2,8 @@
 import { open } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { InvalidArgumentError } from 'commander';
-import { errorMessage } from '../errors.js';
-import { maxValueBytes } from '../store/index.js';
+import { errorMessage } from '../../../errors.js';
+import { maxValueBytes } from '../../../data/store/index.js';
 
 /** The command line is wrong: exit code 2. */
 export class UsageError extends Error {

@@ -1,23 +1,23 @@
 /** The commands `put`, `get` and `delete`. */
 import type { Command } from 'commander';
 import { InvalidArgumentError, Option } from 'commander';
-import { printable } from '../codec/text.js';
-import { secondsToMs } from '../key-value/input.js';
-import type { Answer, Request } from '../key-value/protocol.js';
-import { changeRequest } from '../key-value/protocol.js';
-import type { Condition } from '../store/index.js';
-import { limits, maxKeyBytes } from '../store/index.js';
-import { askIsApp, isApp, keepUnknownHelp, rawHelp } from './app/find-app.js';
-import { liveRecords } from './app/reader.js';
-import { deleteRecord, getRecord, setRecord } from './app/records.js';
-import { keyCommand } from './client-commands.js';
+import { printable } from '../../../codec/text.js';
+import { secondsToMs } from '../../../data/key-value/input.js';
+import type { Answer, Request } from '../../../data/key-value/protocol.js';
+import { changeRequest } from '../../../data/key-value/protocol.js';
+import type { Condition } from '../../../data/store/index.js';
+import { limits, maxKeyBytes } from '../../../data/store/index.js';
+import { askIsApp, isApp, keepUnknownHelp, rawHelp } from '../app/find-app.js';
+import { liveRecords } from '../app/reader.js';
+import { deleteRecord, getRecord, setRecord } from '../app/records.js';
+import { keyCommand } from '../shell/client-commands.js';
 import { InputError, keyOf, UsageError, utf8Of, valueOf } from './input.js';
 import { jsonBytes } from './json.js';
-import type { Outcome } from './output.js';
-import { failureOutcome, outcome, report, unexpectedAnswer } from './output.js';
-import { addPastOptions } from './past/flags.js';
-import type { ReaderFlags } from './past/readers.js';
-import { withReader } from './past/readers.js';
+import type { Outcome } from '../shell/output.js';
+import { failureOutcome, outcome, report, unexpectedAnswer } from '../shell/output.js';
+import { addPastOptions } from '../past/flags.js';
+import type { ReaderFlags } from '../past/readers.js';
+import { withReader } from '../past/readers.js';
 import type { KeyFlags, KeyReader } from './store.js';
 import { jsonKey, keyCount, requestWithFlags, withStore } from './store.js';
 

@@ -1,19 +1,19 @@
 /** The command `list`: prints or counts the keys with a prefix. */
 import type { Command } from 'commander';
 import { Option } from 'commander';
-import type { Entry } from '../key-value/typed-transactions.js';
-import { rawHelp } from './app/find-app.js';
-import type { ListFlags } from './app/records.js';
-import { listRecords } from './app/records.js';
-import { keyCommand } from './client-commands.js';
+import type { Entry } from '../../../data/key-value/typed-transactions.js';
+import { rawHelp } from '../app/find-app.js';
+import type { ListFlags } from '../app/records.js';
+import { listRecords } from '../app/records.js';
+import { keyCommand } from '../shell/client-commands.js';
 import { parsePrefix } from './input.js';
 import type { JsonBytes } from './json.js';
 import { toJson, toText } from './json.js';
-import { positiveInteger } from './node-options.js';
-import { writeOutput } from './output.js';
-import { addPastOptions } from './past/flags.js';
-import type { ReaderFlags } from './past/readers.js';
-import { withReader } from './past/readers.js';
+import { positiveInteger } from '../serve/node-options.js';
+import { writeOutput } from '../shell/output.js';
+import { addPastOptions } from '../past/flags.js';
+import type { ReaderFlags } from '../past/readers.js';
+import { withReader } from '../past/readers.js';
 import type { KeyReader } from './store.js';
 import { jsonKey, pagesOf } from './store.js';
 

@@ -1,15 +1,15 @@
 /** The typed store for commands, with keys and values as they are in JSON. */
 import { asyncScheduler, NEVER } from 'rxjs';
-import { askStore, settleWith } from '../key-value/ask.js';
-import type { GetOptions, KeyValueStore } from '../key-value/client-types.js';
-import type { Transport } from '../key-value/methods.js';
-import { storeMethods } from '../key-value/methods.js';
-import type { Answer, Request } from '../key-value/protocol.js';
-import type { ListOptions } from '../key-value/typed-transactions.js';
-import { ClusterClient } from '../replica/cluster-client.js';
-import { distantConnectMs, nodeDialer, nodeTimeouts } from '../rpc/node-connection.js';
-import type { ClientFlags } from './client-commands.js';
-import { tlsOf, withClusterOf } from './client-commands.js';
+import { askStore, settleWith } from '../../../data/key-value/ask.js';
+import type { GetOptions, KeyValueStore } from '../../../data/key-value/client-types.js';
+import type { Transport } from '../../../data/key-value/methods.js';
+import { storeMethods } from '../../../data/key-value/methods.js';
+import type { Answer, Request } from '../../../data/key-value/protocol.js';
+import type { ListOptions } from '../../../data/key-value/typed-transactions.js';
+import { ClusterClient } from '../../../node/replica/cluster-client.js';
+import { distantConnectMs, nodeDialer, nodeTimeouts } from '../../../node/rpc/node-connection.js';
+import type { ClientFlags } from '../shell/client-commands.js';
+import { tlsOf, withClusterOf } from '../shell/client-commands.js';
 import { keyOf } from './input.js';
 import type { JsonBytes } from './json.js';
 import { jsonBytes } from './json.js';

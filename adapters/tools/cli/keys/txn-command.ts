@@ -1,17 +1,17 @@
 /** The command `txn`: runs a transaction that is given as JSON. */
 import type { Command } from 'commander';
-import { errorMessage } from '../errors.js';
-import { TooLarge } from '../key-value/input.js';
-import { textOf } from '../codec/file-text.js';
-import { maxJsonBytes, parseJson } from '../key-value/json-text.js';
-import type { TransactionRequest } from '../key-value/typed-transactions.js';
-import type { ClientFlags } from './client-commands.js';
-import { keyCommand } from './client-commands.js';
+import { errorMessage } from '../../../errors.js';
+import { TooLarge } from '../../../data/key-value/input.js';
+import { textOf } from '../../../codec/file-text.js';
+import { maxJsonBytes, parseJson } from '../../../data/key-value/json-text.js';
+import type { TransactionRequest } from '../../../data/key-value/typed-transactions.js';
+import type { ClientFlags } from '../shell/client-commands.js';
+import { keyCommand } from '../shell/client-commands.js';
 import { InputError, readAll } from './input.js';
 import type { JsonBytes } from './json.js';
 import { toJson } from './json.js';
-import { openInput } from './lines.js';
-import { writeOutput } from './output.js';
+import { openInput } from '../shell/lines.js';
+import { writeOutput } from '../shell/output.js';
 import { withStore } from './store.js';
 
 const help = `

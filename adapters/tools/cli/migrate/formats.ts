@@ -1,10 +1,10 @@
 /** Converts the log entries and snapshots of the key-value store of release 0.1. */
-import { DecodeError, unpackList } from '../../codec/message-pack.js';
-import { textCodec } from '../../codec/values.js';
-import type { LogItem } from '../../replica/requests/command-log.js';
-import { memberAddressOf, packBatch } from '../../replica/requests/command-log.js';
-import { packHead } from '../../replica/state/snapshot-head.js';
-import { encodeCommand, readLength } from '../../store/index.js';
+import { DecodeError, unpackList } from '../../../codec/message-pack.js';
+import { textCodec } from '../../../codec/values.js';
+import type { LogItem } from '../../../node/replica/requests/command-log.js';
+import { memberAddressOf, packBatch } from '../../../node/replica/requests/command-log.js';
+import { packHead } from '../../../node/replica/state/snapshot-head.js';
+import { encodeCommand, readLength } from '../../../data/store/index.js';
 
 type Bytes = Uint8Array;
 

@@ -5,8 +5,8 @@
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { Option } from 'commander';
-import { errorMessage } from '../errors.js';
-import type { Kind, Migrated } from './migrate/migrate.js';
+import { errorMessage } from '../../../errors.js';
+import type { Kind, Migrated } from './migrate.js';
 
 interface Flags {
   readonly data: string;
@@ -23,8 +23,8 @@ export function addMigrateCommand(program: Command): void {
       new Option('--kind <kind>', 'what wrote it, if an error asks for that').choices(kinds),
     )
     .action(async ({ data, kind }: Flags) => {
-      const { migrate, nodeFolders } = await import('./migrate/migrate.js');
-      const { noData } = await import('../server/new-cluster.js');
+      const { migrate, nodeFolders } = await import('./migrate.js');
+      const { noData } = await import('../../../node/server/new-cluster.js');
       const folders = data === '' ? [] : await nodeFolders(resolve(data));
       if (folders.length === 0) throw noData(data);
       const faults: string[] = [];

@@ -8,7 +8,7 @@
 import { constants, existsSync, lstatSync } from 'node:fs';
 import { copyFile, open, readdir, rm, rmdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ownerOf } from '../../storage/disk/disk-store.js';
+import { ownerOf } from '../../../storage/disk/disk-store.js';
 import {
   hasDiskStore,
   keyValueMark,
@@ -16,13 +16,13 @@ import {
   needsMigration,
   originalName,
   rejectUnmigrated,
-} from '../../storage/disk/first-release.js';
-import { lockFolder } from '../../storage/disk/folder-lock.js';
-import { makeFolder, syncFolder } from '../../storage/disk/folder.js';
-import { changeOwner, stablePath } from '../../storage/disk/ownership.js';
-import { hasCode, isIncidental, renameFile } from '../../storage/disk/system.js';
-import type { Identity } from '../../storage/records.js';
-import { StoreError } from '../../storage/store.js';
+} from '../../../storage/disk/first-release.js';
+import { lockFolder } from '../../../storage/disk/folder-lock.js';
+import { makeFolder, syncFolder } from '../../../storage/disk/folder.js';
+import { changeOwner, stablePath } from '../../../storage/disk/ownership.js';
+import { hasCode, isIncidental, renameFile } from '../../../storage/disk/system.js';
+import type { Identity } from '../../../storage/records.js';
+import { StoreError } from '../../../storage/store.js';
 import { levelErrorOf, openDatabase, readDatabase } from './database.js';
 import type { Kind } from './write-store.js';
 import { writeStore } from './write-store.js';

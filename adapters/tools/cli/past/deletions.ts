@@ -2,11 +2,11 @@
  * `export --deleted`: writes each deleted record or key as it was just before its deletion. The
  * lines wait in a spool, so a damaged file or a migration stops the export before its first line.
  */
-import { keyOfText, ownKeys, timersTable } from '../../app/data/layout.js';
-import type { ChangeReader, Point, Write } from '../../archive/index.js';
-import { describeChanges, withChanges, withPast } from '../../archive/index.js';
-import { counted, printable } from '../../codec/text.js';
-import type { Key, Store, StoredRecord } from '../../store/index.js';
+import { keyOfText, ownKeys, timersTable } from '../../../data/app/data/layout.js';
+import type { ChangeReader, Point, Write } from '../../../data/archive/index.js';
+import { describeChanges, withChanges, withPast } from '../../../data/archive/index.js';
+import { counted, printable } from '../../../codec/text.js';
+import type { Key, Store, StoredRecord } from '../../../data/store/index.js';
 import {
   areKeysOfApp,
   keyBytesOf,
@@ -14,14 +14,14 @@ import {
   toKey,
   valueOf,
   withPrefix,
-} from '../../store/index.js';
+} from '../../../data/store/index.js';
 import { deletedLineOf } from '../app/text.js';
-import { writeExport } from '../export-output.js';
-import { InputError, keyOf, UsageError } from '../input.js';
-import { jsonBytes, toJson } from '../json.js';
-import { SecretFilter } from '../secret-tables.js';
-import type { SelectionFlags } from '../selection.js';
-import { noTables, prefixesOf, selectionOf } from '../selection.js';
+import { writeExport } from '../export/export-output.js';
+import { InputError, keyOf, UsageError } from '../keys/input.js';
+import { jsonBytes, toJson } from '../keys/json.js';
+import { SecretFilter } from '../export/secret-tables.js';
+import type { SelectionFlags } from '../export/selection.js';
+import { noTables, prefixesOf, selectionOf } from '../export/selection.js';
 import type { PastFlags } from './flags.js';
 import { printNote, whileReading } from './flags.js';
 import { isFileName, requireOutside } from './output-path.js';

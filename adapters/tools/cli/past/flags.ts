@@ -1,12 +1,12 @@
 /** The options `--from` and `--at`, with which a command reads past data instead of a cluster. */
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
-import type { Moment, Past, PastOptions } from '../../archive/index.js';
-import { stripControlChars, stripControlCharsInLines } from '../../codec/text.js';
-import { interruptible } from '../../server/interrupt.js';
-import { UsageError } from '../input.js';
-import { abandonOutput } from '../output.js';
-import { withProgress } from '../progress.js';
+import type { Moment, Past, PastOptions } from '../../../data/archive/index.js';
+import { stripControlChars, stripControlCharsInLines } from '../../../codec/text.js';
+import { interruptible } from '../../../node/server/interrupt.js';
+import { UsageError } from '../keys/input.js';
+import { abandonOutput } from '../shell/output.js';
+import { withProgress } from '../shell/progress.js';
 
 export interface PastFlags {
   readonly from?: string;
@@ -71,7 +71,7 @@ export async function withPastOf<T>(
   { at, takesAll }: Pick<PastOptions, 'at' | 'takesAll'>,
   use: (past: Past, signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  const { describePoint, withPast } = await import('../../archive/index.js');
+  const { describePoint, withPast } = await import('../../../data/archive/index.js');
   return whileReading((options, endProgress) =>
     withPast(from, { ...options, at, takesAll }, async (past) => {
       await endProgress();

@@ -1,18 +1,18 @@
 /** The command `history`: prints the versions of one key or record, or the changes of many. */
 import type { Command } from 'commander';
 import { Option } from 'commander';
-import type { MigrationProgress } from '../../app/data/indexes.js';
-import { ownKeys } from '../../app/data/layout.js';
-import { plainValues } from '../../app/model/users.js';
-import type { ChangeReader, Version } from '../../archive/index.js';
-import { counted, printable } from '../../codec/text.js';
-import type { Key, Store } from '../../store/index.js';
-import { areKeysOfApp, onlyKey, toBytes, toKey, withPrefix } from '../../store/index.js';
+import type { MigrationProgress } from '../../../data/app/data/indexes.js';
+import { ownKeys } from '../../../data/app/data/layout.js';
+import { plainValues } from '../../../data/app/model/users.js';
+import type { ChangeReader, Version } from '../../../data/archive/index.js';
+import { counted, printable } from '../../../codec/text.js';
+import type { Key, Store } from '../../../data/store/index.js';
+import { areKeysOfApp, onlyKey, toBytes, toKey, withPrefix } from '../../../data/store/index.js';
 import { rawHelp } from '../app/find-app.js';
-import { InputError, keyOf, UsageError } from '../input.js';
-import { writeOutput } from '../output.js';
-import type { SecretFlags } from '../secret-tables.js';
-import { SecretFilter, secretsHelp } from '../secret-tables.js';
+import { InputError, keyOf, UsageError } from '../keys/input.js';
+import { writeOutput } from '../shell/output.js';
+import type { SecretFlags } from '../export/secret-tables.js';
+import { SecretFilter, secretsHelp } from '../export/secret-tables.js';
 import type { PastFlags, ReadOptions } from './flags.js';
 import { atHelp, fromHelp, parseMoment, parseSource, printNote, whileReading } from './flags.js';
 import type { LineFlags } from './history-lines.js';
@@ -82,7 +82,7 @@ async function printHistory(name: string | undefined, flags: HistoryFlags): Prom
 /** False: the key has no version. */
 async function printVersions(key: Key, mayBeTable: boolean, flags: HistoryFlags): Promise<boolean> {
   const { from, at } = flags;
-  const { describePoint, readVersions } = await import('../../archive/index.js');
+  const { describePoint, readVersions } = await import('../../../data/archive/index.js');
   const seen = { versions: 0, faults: 0, isApp: false };
   const onVersion = async (version: Version): Promise<void> => {
     if (version.type === 'gap') {
@@ -116,7 +116,7 @@ async function printVersions(key: Key, mayBeTable: boolean, flags: HistoryFlags)
 
 async function printChanges(start: Key, flags: HistoryFlags): Promise<void> {
   const { from, since, at } = flags;
-  const { describeChanges, withChanges } = await import('../../archive/index.js');
+  const { describeChanges, withChanges } = await import('../../../data/archive/index.js');
   const isPrefix = ({ keys }: Store): boolean =>
     flags.prefix !== undefined || (!flags.hex && start.endsWith('/') && areKeysOfApp(keys));
   const { newestSecretTables } = await import('./records.js');

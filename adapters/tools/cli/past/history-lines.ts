@@ -1,14 +1,14 @@
 /** The lines of `history`, as text or as JSON. */
-import { lastPassed } from '../../app/leader/migration-progress.js';
-import { recordText } from '../../app/admin/record-text.js';
-import type { MigrationProgress } from '../../app/data/indexes.js';
-import { textOfKey, timersTable } from '../../app/data/layout.js';
-import { plainValues } from '../../app/model/users.js';
-import type { Point } from '../../archive/index.js';
-import type { Key } from '../../store/index.js';
-import { toBytes } from '../../store/index.js';
+import { lastPassed } from '../../../data/app/leader/migrations/migration-progress.js';
+import { recordText } from '../../../data/app/admin/record-text.js';
+import type { MigrationProgress } from '../../../data/app/data/indexes.js';
+import { textOfKey, timersTable } from '../../../data/app/data/layout.js';
+import { plainValues } from '../../../data/app/model/users.js';
+import type { Point } from '../../../data/archive/index.js';
+import type { Key } from '../../../data/store/index.js';
+import { toBytes } from '../../../data/store/index.js';
 import { migratedField } from '../app/text.js';
-import { jsonBytes, toJson, toText } from '../json.js';
+import { jsonBytes, toJson, toText } from '../keys/json.js';
 
 export interface LineFlags {
   readonly json?: true;

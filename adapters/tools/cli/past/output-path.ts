@@ -1,8 +1,8 @@
 /** Checks where an export of past data goes. */
 import { readlink, realpath } from 'node:fs/promises';
 import { basename, dirname, join, resolve, sep } from 'node:path';
-import { isStandardOutput } from '../../server/output-file.js';
-import { UsageError } from '../input.js';
+import { isStandardOutput } from '../../../node/server/output-file.js';
+import { UsageError } from '../keys/input.js';
 
 /** As in Linux. */
 const maxLinks = 40;

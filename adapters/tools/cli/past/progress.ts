@@ -1,10 +1,10 @@
 /** Follows how far the migrations of each table are, while past changes are read. */
-import { decodeRecord } from '../../app/data/app-state.js';
-import type { MigrationProgress } from '../../app/data/indexes.js';
-import { ownKeys } from '../../app/data/layout.js';
-import { plainValues } from '../../app/model/users.js';
-import type { Change, Key, Records } from '../../store/index.js';
-import { keyOf, withPrefix } from '../../store/index.js';
+import { decodeRecord } from '../../../data/app/data/app-state.js';
+import type { MigrationProgress } from '../../../data/app/data/indexes.js';
+import { ownKeys } from '../../../data/app/data/layout.js';
+import { plainValues } from '../../../data/app/model/users.js';
+import type { Change, Key, Records } from '../../../data/store/index.js';
+import { keyOf, withPrefix } from '../../../data/store/index.js';
 
 export class PastProgress {
   readonly byTable = new Map<string, MigrationProgress>();

@@ -1,20 +1,20 @@
 /** Gives a command the same readers for a cluster and for past data. */
 import { setImmediate } from 'node:timers/promises';
 import { asyncScheduler, NEVER, noop } from 'rxjs';
-import { ensure } from '../../../lib/invariant.js';
-import type { Past } from '../../archive/index.js';
-import type { Transport } from '../../key-value/methods.js';
-import { storeMethods } from '../../key-value/methods.js';
-import type { Request, StoreAnswer } from '../../key-value/protocol.js';
-import { toNodeRequest, toStoreAnswer } from '../../key-value/protocol.js';
-import { keyQueries } from '../../key-value/reads.js';
-import type { Store } from '../../store/index.js';
+import { ensure } from '../../../../lib/invariant.js';
+import type { Past } from '../../../data/archive/index.js';
+import type { Transport } from '../../../data/key-value/methods.js';
+import { storeMethods } from '../../../data/key-value/methods.js';
+import type { Request, StoreAnswer } from '../../../data/key-value/protocol.js';
+import { toNodeRequest, toStoreAnswer } from '../../../data/key-value/protocol.js';
+import { keyQueries } from '../../../data/key-value/reads.js';
+import type { Store } from '../../../data/store/index.js';
 import { isApp } from '../app/find-app.js';
 import type { RecordReader } from '../app/reader.js';
 import { liveRecords } from '../app/reader.js';
-import { jsonBytes } from '../json.js';
-import type { KeyFlags, KeyReader } from '../store.js';
-import { pagesOf, withStore } from '../store.js';
+import { jsonBytes } from '../keys/json.js';
+import type { KeyFlags, KeyReader } from '../keys/store.js';
+import { pagesOf, withStore } from '../keys/store.js';
 import type { PastFlags } from './flags.js';
 import { withPastOf } from './flags.js';
 

@@ -3,19 +3,25 @@
  * records are read as they were stored, and only the tables that have records are known.
  */
 import { setImmediate } from 'node:timers/promises';
-import { adminCodes } from '../../app/admin/errors.js';
-import type { ExportedRows, ListOptions, Row, Rows, TableSummary } from '../../app/admin/reads.js';
-import { lastPassed } from '../../app/leader/migration-progress.js';
-import { recordText } from '../../app/admin/record-text.js';
-import { decodeRecord } from '../../app/data/app-state.js';
-import type { MigrationProgress } from '../../app/data/indexes.js';
-import { keyOfText, ownKeys, textOfKey, timersTable } from '../../app/data/layout.js';
-import { withTimers } from '../../app/data/secrets.js';
-import { decodeTriggers } from '../../app/data/triggers.js';
-import { AppError } from '../../app/wire/errors.js';
-import { withPast } from '../../archive/index.js';
-import { errorMessage } from '../../errors.js';
-import type { Range, Records, StoredRecord } from '../../store/index.js';
+import { adminCodes } from '../../../data/app/admin/errors.js';
+import type {
+  ExportedRows,
+  ListOptions,
+  Row,
+  Rows,
+  TableSummary,
+} from '../../../data/app/admin/reads.js';
+import { lastPassed } from '../../../data/app/leader/migrations/migration-progress.js';
+import { recordText } from '../../../data/app/admin/record-text.js';
+import { decodeRecord } from '../../../data/app/data/app-state.js';
+import type { MigrationProgress } from '../../../data/app/data/indexes.js';
+import { keyOfText, ownKeys, textOfKey, timersTable } from '../../../data/app/data/layout.js';
+import { withTimers } from '../../../data/app/data/secrets.js';
+import { decodeTriggers } from '../../../data/app/data/triggers.js';
+import { AppError } from '../../../data/app/wire/errors.js';
+import { withPast } from '../../../data/archive/index.js';
+import { errorMessage } from '../../../errors.js';
+import type { Range, Records, StoredRecord } from '../../../data/store/index.js';
 import {
   allKeys,
   areKeysOfApp,
@@ -24,13 +30,13 @@ import {
   keyOf,
   revisionOf,
   withPrefix,
-} from '../../store/index.js';
+} from '../../../data/store/index.js';
 import type { RecordReader } from '../app/reader.js';
 import type { Place } from '../app/text.js';
-import { InputError } from '../input.js';
-import { loginTables } from '../secret-tables.js';
-import type { Selection } from '../selection.js';
-import { prefixesOf } from '../selection.js';
+import { InputError } from '../keys/input.js';
+import { loginTables } from '../export/secret-tables.js';
+import type { Selection } from '../export/selection.js';
+import { prefixesOf } from '../export/selection.js';
 import { printNote } from './flags.js';
 import { PastProgress } from './progress.js';
 

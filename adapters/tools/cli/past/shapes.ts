@@ -1,12 +1,12 @@
 /** Finds deleted records that a later migration of their table has missed. */
-import { decodeRecord } from '../../app/data/app-state.js';
-import type { MigrationProgress } from '../../app/data/indexes.js';
-import { ownKeys } from '../../app/data/layout.js';
-import { passedMigrations } from '../../app/leader/migration-progress.js';
-import type { Records } from '../../store/index.js';
+import { decodeRecord } from '../../../data/app/data/app-state.js';
+import type { MigrationProgress } from '../../../data/app/data/indexes.js';
+import { ownKeys } from '../../../data/app/data/layout.js';
+import { passedMigrations } from '../../../data/app/leader/migrations/migration-progress.js';
+import type { Records } from '../../../data/store/index.js';
 import type { Place } from '../app/text.js';
 import { pathOf } from '../app/text.js';
-import { InputError } from '../input.js';
+import { InputError } from '../keys/input.js';
 import { PastProgress } from './progress.js';
 
 interface Deletion extends Place {

@@ -3,8 +3,8 @@ import { createReadStream } from 'node:fs';
 import { appendFile, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { errorMessage } from '../../errors.js';
-import { InputError } from '../input.js';
+import { errorMessage } from '../../../errors.js';
+import { InputError } from '../keys/input.js';
 
 /** Of all groups together. */
 const maxBufferedLength = 256 << 10;

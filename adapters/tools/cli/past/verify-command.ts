@@ -1,11 +1,11 @@
 /** The command `verify`: checks an archive, a backup or the folder of a stopped node. */
 import { stat } from 'node:fs/promises';
 import type { Command } from 'commander';
-import { stripControlChars } from '../../codec/text.js';
-import { verifyBackup } from '../../server/backup.js';
+import { stripControlChars } from '../../../codec/text.js';
+import { verifyBackup } from '../../../node/server/backup.js';
 import { describe } from '../restore/new-cluster.js';
-import { InputError, UsageError } from '../input.js';
-import { writeOutput } from '../output.js';
+import { InputError, UsageError } from '../keys/input.js';
+import { writeOutput } from '../shell/output.js';
 import type { PastFlags } from './flags.js';
 import { fromHelp, parseSource, whileReading } from './flags.js';
 
@@ -43,7 +43,7 @@ async function verifyFile(path: string): Promise<void> {
 }
 
 async function verifyFolder(folder: string): Promise<void> {
-  const { describePoint, verifySource } = await import('../../archive/index.js');
+  const { describePoint, verifySource } = await import('../../../data/archive/index.js');
   const reports = await whileReading((options) => verifySource(folder, options));
   for (const { path, covered, notes, gaps, faults } of reports) {
     const sound = gaps.length > 0 ? 'intact, with gaps' : 'complete';

@@ -2,10 +2,10 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { App } from '../../app/model/define.js';
-import { rehearsalVariable } from '../../app/admin/rehearsal-flag.js';
-import { errorMessage } from '../../errors.js';
-import { InputError, UsageError } from '../input.js';
+import type { App } from '../../../data/app/model/define.js';
+import { rehearsalVariable } from '../../../data/app/admin/rehearsal-flag.js';
+import { errorMessage } from '../../../errors.js';
+import { InputError, UsageError } from '../keys/input.js';
 
 type Exports = Readonly<Record<string, unknown>>;
 

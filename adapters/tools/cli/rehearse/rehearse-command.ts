@@ -4,15 +4,19 @@ import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
 import type { Command } from 'commander';
 import { Option } from 'commander';
-import type { PositionedEntry } from '../../lib/entries.js';
-import { errorMessage } from '../errors.js';
-import { interruptible } from '../server/interrupt.js';
-import type { Outcome, Rehearsal, RehearsalOptions } from '../reducer/checks/rehearsal.js';
-import { stripControlChars, table } from '../codec/text.js';
-import { InputError, UsageError } from './input.js';
-import { exitCodes, flushAndExit } from './output.js';
-import { atHelp, fromHelp, parseMoment, parseSource } from './past/flags.js';
-import type { AppFlags } from './rehearse/rehearse-app.js';
+import type { PositionedEntry } from '../../../../lib/entries.js';
+import { errorMessage } from '../../../errors.js';
+import { interruptible } from '../../../node/server/interrupt.js';
+import type {
+  Outcome,
+  Rehearsal,
+  RehearsalOptions,
+} from '../../../node/reducer/checks/rehearsal.js';
+import { stripControlChars, table } from '../../../codec/text.js';
+import { InputError, UsageError } from '../keys/input.js';
+import { exitCodes, flushAndExit } from '../shell/output.js';
+import { atHelp, fromHelp, parseMoment, parseSource } from '../past/flags.js';
+import type { AppFlags } from './rehearse-app.js';
 
 interface RehearseFlags extends Partial<AppFlags> {
   readonly data?: string;
@@ -75,7 +79,7 @@ export function addRehearseCommand(program: Command): void {
           'give --app FILE and --from PATH, or --reducer FILE and --data FOLDER',
         );
       }
-      const { rehearseApp } = await import('./rehearse/rehearse-app.js');
+      const { rehearseApp } = await import('./rehearse-app.js');
       await rehearseApp({ ...flags, app, from });
       // The module may have left a timer or a connection open.
       process.stderr.write('', flushAndExit);
@@ -83,8 +87,8 @@ export function addRehearseCommand(program: Command): void {
 }
 
 async function rehearseReducer(data: string, reducer: string): Promise<void> {
-  const { requireReplica, withStoppedNode } = await import('../server/new-cluster.js');
-  const { rehearse } = await import('../reducer/checks/rehearsal.js');
+  const { requireReplica, withStoppedNode } = await import('../../../node/server/new-cluster.js');
+  const { rehearse } = await import('../../../node/reducer/checks/rehearsal.js');
   const options = await optionsIn(reducer);
   // The reducers run without the lock, so that Ctrl-C can end them at once.
   const state = await interruptible((signal) =>

@@ -1,9 +1,9 @@
 /** The text that `rehearse --app` prints. */
-import { maxSlowRecords } from '../../app/admin/rehearsal.js';
-import type { MigrationReport, RecordOutcome, Sample } from '../../app/admin/rehearsal.js';
-import { describeEffects } from '../../app/data/trigger-effects.js';
-import { describeCounts } from '../../app/leader/migration-progress.js';
-import { stripControlChars } from '../../codec/text.js';
+import { maxSlowRecords } from '../../../data/app/admin/rehearsal.js';
+import type { MigrationReport, RecordOutcome, Sample } from '../../../data/app/admin/rehearsal.js';
+import { describeEffects } from '../../../data/app/data/trigger-effects.js';
+import { describeCounts } from '../../../data/app/leader/migrations/migration-progress.js';
+import { stripControlChars } from '../../../codec/text.js';
 import { pathOf, recordCount } from '../app/text.js';
 
 const maxShownLength = 300;

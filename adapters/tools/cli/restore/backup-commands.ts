@@ -5,26 +5,26 @@ import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
-import { uniqueNodes } from '../../lib/cluster-config.js';
-import type { LogIndex } from '../../lib/position.js';
-import { isCommandOfApp, isSnapshotOfApp } from '../store/index.js';
-import { unpackBatch } from '../replica/requests/command-log.js';
-import { BackupError, receiveBackup } from '../server/backup.js';
-import type { StoppedNode } from '../server/new-cluster.js';
-import { maxAfterIndex } from '../server/start-position.js';
-import { stripControlChars, table } from '../codec/text.js';
-import type { ClientFlags } from './client-commands.js';
-import { client, tlsOf } from './client-commands.js';
-import { InputError, UsageError } from './input.js';
-import { announceWait } from './output.js';
-import { recordsFileName } from '../storage/disk/records-file.js';
-import { StoreError } from '../storage/store.js';
-import { interruptible } from '../server/interrupt.js';
-import { isStandardOutput, isStream } from '../server/output-file.js';
-import { atHelp, fromHelp, parseMoment, parseSource } from './past/flags.js';
-import type { NewClusterFlags } from './restore/new-cluster.js';
-import { describe, heldText, nameOf, stepsOfApp, stepsOfStore } from './restore/new-cluster.js';
-import type { RestoreFlags } from './restore/restore.js';
+import { uniqueNodes } from '../../../../lib/cluster-config.js';
+import type { LogIndex } from '../../../../lib/position.js';
+import { isCommandOfApp, isSnapshotOfApp } from '../../../data/store/index.js';
+import { unpackBatch } from '../../../node/replica/requests/command-log.js';
+import { BackupError, receiveBackup } from '../../../node/server/backup.js';
+import type { StoppedNode } from '../../../node/server/new-cluster.js';
+import { maxAfterIndex } from '../../../node/server/start-position.js';
+import { stripControlChars, table } from '../../../codec/text.js';
+import type { ClientFlags } from '../shell/client-commands.js';
+import { client, tlsOf } from '../shell/client-commands.js';
+import { InputError, UsageError } from '../keys/input.js';
+import { announceWait } from '../shell/output.js';
+import { recordsFileName } from '../../../storage/disk/records-file.js';
+import { StoreError } from '../../../storage/store.js';
+import { interruptible } from '../../../node/server/interrupt.js';
+import { isStandardOutput, isStream } from '../../../node/server/output-file.js';
+import { atHelp, fromHelp, parseMoment, parseSource } from '../past/flags.js';
+import type { NewClusterFlags } from './new-cluster.js';
+import { describe, heldText, nameOf, stepsOfApp, stepsOfStore } from './new-cluster.js';
+import type { RestoreFlags } from './restore.js';
 
 const backupHelp = `
 The file appears only when it is complete. A pipe may get a part of a failed
@@ -108,7 +108,7 @@ export function addBackupCommands(program: Command): void {
     .requiredOption('--data <folder>', 'folder of the node; its files are kept in a subfolder')
     .addHelpText('after', `\n${kindsOfResync}`)
     .action(async ({ data }: { readonly data: string }) => {
-      const { setDataAside } = await import('../server/resync.js');
+      const { setDataAside } = await import('../../../node/server/resync.js');
       await interruptible(async () => {
         const { copy, kind } = await setDataAside(resolve(data));
         if (kind === 'unknown') process.stdout.write(`${kindsOfResync}\n`);
@@ -125,7 +125,7 @@ export function addBackupCommands(program: Command): void {
     .option('--no-hold', 'run pending work at once, even if it was done since')
     .addHelpText('after', restoreHelp)
     .action(async (path: string, flags: RestoreFlags) => {
-      const { restore } = await import('./restore/restore.js');
+      const { restore } = await import('./restore.js');
       await restore(path, flags);
     });
   newCluster(program, 'recover', 'After the loss of a majority: start over from one node.')
@@ -158,9 +158,9 @@ async function recover(
   signal: AbortSignal,
 ): Promise<void> {
   const folder = resolve(flags.data);
-  const { requireReplica, withStoppedNode } = await import('../server/new-cluster.js');
-  const { isOfNodeWithPort, unprovenText } = await import('../server/folder-kind.js');
-  const { planRecovery } = await import('../server/recovery.js');
+  const { requireReplica, withStoppedNode } = await import('../../../node/server/new-cluster.js');
+  const { isOfNodeWithPort, unprovenText } = await import('../../../node/server/folder-kind.js');
+  const { planRecovery } = await import('../../../node/server/recovery.js');
   await withStoppedNode(folder, async (node) => {
     const kind = await requireReplica(folder, node);
     // Only a node with a port completes the recovery.

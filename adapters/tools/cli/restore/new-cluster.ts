@@ -1,10 +1,10 @@
 /** Names a restored or recovered cluster, and says what it has and how to start it. */
 import { randomBytes } from 'node:crypto';
-import type { LogIndex, NodeId } from '../../../lib/position.js';
-import { stripControlChars } from '../../codec/text.js';
-import { maxNameLength } from '../../network/network.js';
-import type { BackupHead } from '../../server/backup.js';
-import { UsageError } from '../input.js';
+import type { LogIndex, NodeId } from '../../../../lib/position.js';
+import { stripControlChars } from '../../../codec/text.js';
+import { maxNameLength } from '../../../network/network.js';
+import type { BackupHead } from '../../../node/server/backup.js';
+import { UsageError } from '../keys/input.js';
 
 export interface NewClusterFlags {
   readonly data: string;

@@ -1,10 +1,10 @@
 /** The timers, tasks and crons in the snapshot of an app. */
-import { timersTable } from '../../app/data/layout.js';
-import type { Timer } from '../../app/leader/context.js';
-import { plainValues } from '../../app/model/users.js';
-import { stripControlChars, table } from '../../codec/text.js';
-import type { Pieces } from '../../replica/index.js';
-import { scanSnapshot, valueOf, withPrefix } from '../../store/index.js';
+import { timersTable } from '../../../data/app/data/layout.js';
+import type { Timer } from '../../../data/app/leader/commands/context.js';
+import { plainValues } from '../../../data/app/model/users.js';
+import { stripControlChars, table } from '../../../codec/text.js';
+import type { Pieces } from '../../../node/replica/index.js';
+import { scanSnapshot, valueOf, withPrefix } from '../../../data/store/index.js';
 
 /** The work of one kind and name. */
 interface Group {

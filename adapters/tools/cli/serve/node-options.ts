@@ -2,15 +2,15 @@
 import { InvalidArgumentError } from 'commander';
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
-import type { Priority } from '../../lib/config.js';
-import { validateNodeId } from '../../lib/cluster-config.js';
-import type { NodeId } from '../../lib/position.js';
-import { maxVoters } from '../replica/protocol.js';
-import { isLoopback } from '../rpc/address.js';
-import { validateAllowedHost, validateAllowedOrigin } from '../server/access.js';
-import { parseAddress, validateAddress, validateNodeAddress } from '../server/listen.js';
-import { UsageError } from './input.js';
-import type { KeyValueNodeOptions } from '../key-value/node.js';
+import type { Priority } from '../../../../lib/config.js';
+import { validateNodeId } from '../../../../lib/cluster-config.js';
+import type { NodeId } from '../../../../lib/position.js';
+import { maxVoters } from '../../../node/replica/protocol.js';
+import { isLoopback } from '../../../node/rpc/address.js';
+import { validateAllowedHost, validateAllowedOrigin } from '../../../node/server/access.js';
+import { parseAddress, validateAddress, validateNodeAddress } from '../../../node/server/listen.js';
+import { UsageError } from '../keys/input.js';
+import type { KeyValueNodeOptions } from '../../../data/key-value/node.js';
 
 export type Members = Readonly<Record<NodeId, string>>;
 

@@ -1,12 +1,12 @@
 /** Runs a node as a process: signals stop it, and it reports events as lines or IPC messages. */
 import { fromEvent, merge, ReplaySubject, take } from 'rxjs';
-import { patienceAdvice, patienceText } from '../clock/patience-warning.js';
-import type { KeyValueEvent, KeyValueNodeOptions } from '../key-value/node.js';
-import { runNode } from '../key-value/node.js';
-import { timingOf } from '../replica/timing.js';
-import { describeEvent } from '../server/events.js';
-import { timeoutOption } from '../server/monitoring/verdict.js';
-import { stripControlChars } from '../codec/text.js';
+import { patienceAdvice, patienceText } from '../../../clock/patience-warning.js';
+import type { KeyValueEvent, KeyValueNodeOptions } from '../../../data/key-value/node.js';
+import { runNode } from '../../../data/key-value/node.js';
+import { timingOf } from '../../../node/replica/timing.js';
+import { describeEvent } from '../../../node/server/events.js';
+import { timeoutOption } from '../../../node/server/monitoring/verdict.js';
+import { stripControlChars } from '../../../codec/text.js';
 
 /** Time limit of a graceful stop. */
 const stopMs = 1500;

@@ -9,12 +9,12 @@ import type { AddressInfo } from 'node:net';
 import { map } from 'rxjs';
 import * as v from 'valibot';
 import type { WebSocket } from 'ws';
-import { closeCode } from '../network/websocket/connection.js';
-import { acceptSockets } from '../network/websocket/upgrade.js';
-import type { ControlFrame } from '../server/dashboard/protocol.js';
-import { controlPath } from '../server/dashboard/protocol.js';
-import { clusterFile, pageFile } from '../server/dashboard/files.js';
-import { refusePage, sameSecret } from '../server/access.js';
+import { closeCode } from '../../../network/websocket/connection.js';
+import { acceptSockets } from '../../../network/websocket/upgrade.js';
+import type { ControlFrame } from '../../../node/server/dashboard/protocol.js';
+import { controlPath } from '../../../node/server/dashboard/protocol.js';
+import { clusterFile, pageFile } from '../../../node/server/dashboard/files.js';
+import { refusePage, sameSecret } from '../../../node/server/access.js';
 import type { Processes } from './child-process.js';
 
 export interface PageServer {

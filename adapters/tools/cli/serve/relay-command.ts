@@ -19,13 +19,13 @@ import {
   tap,
   timer,
 } from 'rxjs';
-import { ConfigError } from '../../lib/config.js';
-import { counted } from '../codec/text.js';
-import type { RelayEvent } from '../relay/events.js';
-import type { RelayOptions } from '../relay/options.js';
-import { defaultLimits, defaultListen } from '../relay/options.js';
-import { isLoopback } from '../rpc/address.js';
-import { UsageError } from './input.js';
+import { ConfigError } from '../../../../lib/config.js';
+import { counted } from '../../../codec/text.js';
+import type { RelayEvent } from '../../../node/relay/events.js';
+import type { RelayOptions } from '../../../node/relay/options.js';
+import { defaultLimits, defaultListen } from '../../../node/relay/options.js';
+import { isLoopback } from '../../../node/rpc/address.js';
+import { UsageError } from '../keys/input.js';
 
 interface RelayFlags {
   readonly listen: string;
@@ -54,7 +54,7 @@ export function addRelayCommand(program: Command): void {
     .option('--insecure', 'allow other machines to enter any room')
     .addHelpText('after', help)
     .action(async (flags: RelayFlags) => {
-      const { relay } = await import('../relay/relay.js');
+      const { relay } = await import('../../../node/relay/relay.js');
       const signal$ = merge(...['SIGINT', 'SIGTERM'].map((name) => fromEvent(process, name)));
       const line$ = defer(() => relay(relayOptions(flags))).pipe(
         tap((event) => event.type === 'listening' && process.stdout.write(greeting(event.url))),

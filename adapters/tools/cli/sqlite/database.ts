@@ -3,10 +3,10 @@ import { randomBytes } from 'node:crypto';
 import { closeSync, fsyncSync, lstatSync, openSync, rmSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { DatabaseSync } from 'node:sqlite';
-import { interruptible } from '../../server/interrupt.js';
-import { isStandardOutput } from '../../server/output-file.js';
-import { fileMode, renameFile, syncFolder } from '../../storage/disk/system.js';
-import { UsageError } from '../input.js';
+import { interruptible } from '../../../node/server/interrupt.js';
+import { isStandardOutput } from '../../../node/server/output-file.js';
+import { fileMode, renameFile, syncFolder } from '../../../storage/disk/system.js';
+import { UsageError } from '../keys/input.js';
 
 export type Cell = null | number | bigint | string | Uint8Array;
 

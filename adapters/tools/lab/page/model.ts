@@ -1,5 +1,5 @@
 /** The state of the page: a plan, its run, and the moment that is shown. */
-import { errorMessage } from '../../errors.js';
+import { errorMessage } from '../../../errors.js';
 import type { Place } from '../link.js';
 import { incidentAround, isBusy, isIncident } from '../incident.js';
 import { linkTo, placeOf } from '../link.js';
@@ -7,12 +7,12 @@ import type { Run, SentMessage } from '../run/history.js';
 import type { Operation, Plan, Step } from '../run/plan.js';
 import { limits, planFault, withoutInvalidSteps, withSteps } from '../run/plan.js';
 import { run } from '../run/run.js';
-import type { RecordedFiles } from '../../trace/excerpt.js';
-import { textOfMessage } from '../../trace/turn-text.js';
-import type { MessageChange } from '../../trace/replay.js';
-import { isRecording } from '../../trace/replay.js';
-import { timeText } from '../../views/history.js';
-import { Player } from '../../views/player.js';
+import type { RecordedFiles } from '../../../trace/excerpt.js';
+import { textOfMessage } from '../../../trace/turn-text.js';
+import type { MessageChange } from '../../../trace/replay.js';
+import { isRecording } from '../../../trace/replay.js';
+import { timeText } from '../../../node/views/history.js';
+import { Player } from '../../../node/views/player.js';
 import { recordedRun } from '../recording.js';
 import { scenes } from '../scenes.js';
 

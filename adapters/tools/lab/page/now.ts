@@ -1,13 +1,13 @@
 /** The cluster at the moment that is shown: who leads, the ring, and what clients were told. */
 import type { TemplateResult } from 'lit/html.js';
 import { html, nothing } from 'lit/html.js';
-import { isJointConsensus } from '../../../lib/cluster-config.js';
-import { hasQuorum } from '../../../lib/quorum.js';
-import { leadersAt, nodesAt } from '../../views/history.js';
-import { formatShare, newestConfig } from '../../views/majorities.js';
-import type { RingControls } from '../../views/ring.js';
-import { ringView } from '../../views/ring.js';
-import { keyedList } from '../../views/keyed-list.js';
+import { isJointConsensus } from '../../../../lib/cluster-config.js';
+import { hasQuorum } from '../../../../lib/quorum.js';
+import { leadersAt, nodesAt } from '../../../node/views/history.js';
+import { formatShare, newestConfig } from '../../../node/views/majorities.js';
+import type { RingControls } from '../../../node/views/ring.js';
+import { ringView } from '../../../node/views/ring.js';
+import { keyedList } from '../../../node/views/keyed-list.js';
 import type { ClientRequest, Run } from '../run/history.js';
 import { cutsAt, linkOf } from '../run/plan.js';
 import { controls } from './controls.js';

@@ -7,7 +7,8 @@ export default defineConfig({
   base: './',
   plugins: [viteSingleFile()],
   build: {
-    outDir: '../../../dist/adapters/lab/page',
+    // The manual names this path.
+    outDir: '../../../../dist/adapters/lab/page',
     emptyOutDir: true,
     target: 'es2024',
   },

@@ -2,7 +2,7 @@
  * The clients of the lab: each writes or reads once, and looks for the leader if it has asked
  * another node.
  */
-import type { LogPosition } from '../../../lib/index.js';
+import type { LogPosition } from '../../../../lib/index.js';
 import type { Change, ClientRequest } from './history.js';
 import type { LabNode } from './node.js';
 import type { Operation } from './plan.js';

@@ -1,6 +1,6 @@
 /** Adds a node to the cluster or removes one, step by step, as an operator would (§6). */
-import type { ClusterConfig, NodeId } from '../../../lib/index.js';
-import { isJointConsensus, isMember, isVoter, toJointConsensus } from '../../../lib/index.js';
+import type { ClusterConfig, NodeId } from '../../../../lib/index.js';
+import { isJointConsensus, isMember, isVoter, toJointConsensus } from '../../../../lib/index.js';
 import type { LabNode } from './node.js';
 import type { World } from './world.js';
 

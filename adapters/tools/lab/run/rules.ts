@@ -10,9 +10,9 @@ import type {
   RaftConfig,
   RequestVoteCall,
   RequestVoteReply,
-} from '../../../lib/index.js';
-import { comparePositions, Node } from '../../../lib/index.js';
-import { advanceCommit } from '../../../lib/commitment.js';
+} from '../../../../lib/index.js';
+import { comparePositions, Node } from '../../../../lib/index.js';
+import { advanceCommit } from '../../../../lib/commitment.js';
 import type { Rule } from './plan.js';
 
 type LabInput = Input<string, string>;

@@ -1,11 +1,11 @@
 /** An `AppCluster` with seeded faults. */
 import type { SchedulerLike } from 'rxjs';
 import { lastValueFrom, pipe } from 'rxjs';
-import type { NodeId } from '../../../lib/position.js';
-import type { AppState } from '../../app/data/app-state.js';
-import type { App } from '../../app/model/define.js';
-import type { Sessions } from '../../app/live/sessions.js';
-import { duplication, latency, loss } from '../../network/memory-network.js';
+import type { NodeId } from '../../../../lib/position.js';
+import type { AppState } from '../../../data/app/data/app-state.js';
+import type { App } from '../../../data/app/model/define.js';
+import type { Sessions } from '../../../data/app/live/sessions.js';
+import { duplication, latency, loss } from '../../../network/memory-network.js';
 import { AppCluster } from '../app-cluster.js';
 import type { Random } from './faults.js';
 

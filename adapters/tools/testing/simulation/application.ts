@@ -2,14 +2,14 @@
  * The replicated application of a run: the user's reducer, observed by the checker of operations.
  */
 import type { SchedulerLike } from 'rxjs';
-import type { LogPosition } from '../../../lib/index.js';
-import { immutableIn } from '../../codec/immutable.js';
-import { seal, stateCodec, unseal } from '../../codec/state-codec.js';
-import type { Codec } from '../../codec/values.js';
-import { valueCodec } from '../../codec/values.js';
-import type { Reducer } from '../../state-machine/options.js';
-import type { StateMachine } from '../../state-machine/state-machine.js';
-import { stateMachine } from '../../state-machine/state-machine.js';
+import type { LogPosition } from '../../../../lib/index.js';
+import { immutableIn } from '../../../codec/immutable.js';
+import { seal, stateCodec, unseal } from '../../../codec/state-codec.js';
+import type { Codec } from '../../../codec/values.js';
+import { valueCodec } from '../../../codec/values.js';
+import type { Reducer } from '../../../state-machine/options.js';
+import type { StateMachine } from '../../../state-machine/state-machine.js';
+import { stateMachine } from '../../../state-machine/state-machine.js';
 import type { Random } from './faults.js';
 import type { OperationHistory, TaggedCommand, TrackedState } from './invariants/operations.js';
 import type { Profile } from './profile.js';

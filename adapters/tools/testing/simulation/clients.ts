@@ -1,6 +1,6 @@
 /** Clients of a simulated cluster: they send requests to a leader, and retry at another node. */
-import type { ClusterConfig } from '../../../lib/index.js';
-import { NotLeader, RequestError } from '../../state-machine/state-machine.js';
+import type { ClusterConfig } from '../../../../lib/index.js';
+import { NotLeader, RequestError } from '../../../state-machine/state-machine.js';
 import type { SimulatedStateMachine } from './application.js';
 import { Random } from './faults.js';
 import type {

@@ -1,8 +1,8 @@
 /** One run of a simulated cluster: first a phase with faults, then a phase in which it recovers. */
 import type { SchedulerLike } from 'rxjs';
-import type { LogPosition } from '../../../lib/index.js';
-import { raft } from '../../../lib/index.js';
-import type { Store } from '../../storage/store.js';
+import type { LogPosition } from '../../../../lib/index.js';
+import { raft } from '../../../../lib/index.js';
+import type { Store } from '../../../storage/store.js';
 import type { Application } from './application.js';
 import { ReplicatedApplication } from './application.js';
 import type { SimulatedMember } from './clients.js';

@@ -3,7 +3,7 @@
  * fault lasts at a time, and only if the other voters are a quorum.
  */
 import type { Subscription } from 'rxjs';
-import type { ClusterConfig } from '../../../lib/index.js';
+import type { ClusterConfig } from '../../../../lib/index.js';
 import {
   clusterOf,
   isJointConsensus,
@@ -11,8 +11,8 @@ import {
   isVoter,
   toDemoted,
   toJointConsensus,
-} from '../../../lib/index.js';
-import { joiningVote } from '../../../lib/stages.js';
+} from '../../../../lib/index.js';
+import { joiningVote } from '../../../../lib/stages.js';
 import type { Clients, SimulatedMember } from './clients.js';
 import { Disk } from './disk.js';
 import { Random } from './faults.js';

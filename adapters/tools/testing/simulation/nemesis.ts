@@ -1,6 +1,6 @@
 /** Injects the faults that happen at some moment: partitions, crashes, pauses, early timeouts … */
-import type { ClusterConfig } from '../../../lib/index.js';
-import { isJointConsensus, isVoter, toDemoted, toJointConsensus } from '../../../lib/index.js';
+import type { ClusterConfig } from '../../../../lib/index.js';
+import { isJointConsensus, isVoter, toDemoted, toJointConsensus } from '../../../../lib/index.js';
 import type { ReplicatedApplication } from './application.js';
 import type { Clients, SimulatedMember } from './clients.js';
 import { Random } from './faults.js';

@@ -1,5 +1,5 @@
 /** Injects the faults that have their own schedule: terms that are far ahead, and lost disks. */
-import { comparePositions, isVoter } from '../../../lib/index.js';
+import { comparePositions, isVoter } from '../../../../lib/index.js';
 import type { SimulatedMember } from './clients.js';
 import { Random } from './faults.js';
 import type { World } from './world.js';

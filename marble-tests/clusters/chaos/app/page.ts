@@ -1,8 +1,8 @@
 /** A page that keeps the outcomes of its commands, and checks its live query. */
 import type { Observable } from 'rxjs';
 import { WebSocket } from 'ws';
-import { AppError, connect } from '../../../adapters/app/client/connect.js';
-import { codes } from '../../../adapters/app/wire/errors.js';
+import { AppError, connect } from '../../../../adapters/data/app/client/connect.js';
+import { codes } from '../../../../adapters/data/app/wire/errors.js';
 import { callIds } from '../../deployment/app-ledger.js';
 import type { HistoryFile } from '../history-file.js';
 import type { Entry } from './journal.js';

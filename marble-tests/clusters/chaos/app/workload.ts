@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
 import { firstValueFrom, timeout } from 'rxjs';
-import { Random } from '../../../adapters/testing/simulation/faults.js';
+import { Random } from '../../../../adapters/tools/testing/simulation/faults.js';
 import type { ChaosCluster } from '../chaos-cluster.js';
 import { shuffled } from '../fault.js';
 import type { HistoryFile } from '../history-file.js';

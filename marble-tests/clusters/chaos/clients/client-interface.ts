@@ -1,5 +1,5 @@
 /** The interfaces of the server that the clients of a campaign use. */
-import type { Operation } from '../../../adapters/testing/linearizability/history.js';
+import type { Operation } from '../../../../adapters/tools/testing/linearizability/history.js';
 
 export interface ClientRequest extends Pick<Operation, 'op' | 'key' | 'value' | 'expected'> {
   /** A read from the state of this node, without the leader. */

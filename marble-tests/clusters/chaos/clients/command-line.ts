@@ -2,8 +2,8 @@
  * The command line, with a process for each call. The exit code is 0 for done, 1 for refused or not
  * found, and 3 for unknown. The text tells a missing key from a refusal.
  */
-import type { ProcessResult } from '../../cluster/cluster.js';
-import { Run } from '../../cluster/cluster.js';
+import type { ProcessResult } from '../../processes/cluster.js';
+import { Run } from '../../processes/cluster.js';
 import type {
   ClientRequest,
   ClientConnection,

@@ -1,6 +1,6 @@
 /** The key-value form of the dashboard, which sends requests to the leader that it knows. */
 import { firstValueFrom } from 'rxjs';
-import type { Outcome as FormOutcome } from '../../../adapters/server/dashboard/page/requests.js';
+import type { Outcome as FormOutcome } from '../../../../adapters/node/server/dashboard/page/requests.js';
 import type { DashboardPage } from '../dashboard-page.js';
 import type {
   ClientRequest,

@@ -1,9 +1,9 @@
 /** Requests on one WebSocket connection to one node. */
-import type { Answer, Request } from '../../../adapters/key-value/protocol.js';
-import { nodeProtocol } from '../../../adapters/replica/protocol.js';
-import { connect } from '../../../adapters/rpc/node-connection.js';
-import type { NodeConnection } from '../../cluster/load.js';
-import { askOn, get, put } from '../../cluster/load.js';
+import type { Answer, Request } from '../../../../adapters/data/key-value/protocol.js';
+import { nodeProtocol } from '../../../../adapters/node/replica/protocol.js';
+import { connect } from '../../../../adapters/node/rpc/node-connection.js';
+import type { NodeConnection } from '../../processes/load.js';
+import { askOn, get, put } from '../../processes/load.js';
 import type {
   ClientRequest,
   ClientConnection,

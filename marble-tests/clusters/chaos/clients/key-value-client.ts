@@ -1,8 +1,8 @@
 /** The client `rxraft/key-value`, from the same build as the program. */
 import { pathToFileURL } from 'node:url';
 import { WebSocket } from 'ws';
-import type { keyValueClient, KeyValueClient } from '../../../adapters/key-value/client.js';
-import type { RequestError } from '../../../adapters/errors.js';
+import type { keyValueClient, KeyValueClient } from '../../../../adapters/data/key-value/client.js';
+import type { RequestError } from '../../../../adapters/errors.js';
 import type {
   ClientRequest,
   ClientConnection,
@@ -30,7 +30,7 @@ interface BuiltPackage {
 
 function importBuilt(program: string): Promise<BuiltPackage> {
   return import(
-    new URL('../key-value/client.js', pathToFileURL(program)).href
+    new URL('../data/key-value/client.js', pathToFileURL(program)).href
   ) as Promise<BuiltPackage>;
 }
 

@@ -1,7 +1,7 @@
 /** Checks the files that the nodes write about the recipes: see `recipes.mjs`. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { linesOfFile } from '../../trace/trace-lines.js';
+import { linesOfFile } from '../../../trace/trace-lines.js';
 import { checkSettings } from './check-settings.js';
 
 type Field = string | number;

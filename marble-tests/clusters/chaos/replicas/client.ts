@@ -3,8 +3,8 @@
  * another node, with the same id. The history has all tries of a command as one operation.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Operation } from '../../../adapters/testing/linearizability/history.js';
-import type { Random } from '../../../adapters/testing/simulation/faults.js';
+import type { Operation } from '../../../../adapters/tools/testing/linearizability/history.js';
+import type { Random } from '../../../../adapters/tools/testing/simulation/faults.js';
 import { keys } from '../client.js';
 import { now } from '../clock.js';
 import type { HistoryFile } from '../history-file.js';

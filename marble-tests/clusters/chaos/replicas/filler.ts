@@ -3,7 +3,7 @@
  * A repeated command must get its first answer if its id is kept, and be applied again otherwise.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Random } from '../../../adapters/testing/simulation/faults.js';
+import type { Random } from '../../../../adapters/tools/testing/simulation/faults.js';
 import type { Sample } from './requests.js';
 import { request } from './requests.js';
 import type { SharedContext } from './client.js';

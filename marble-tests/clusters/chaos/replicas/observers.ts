@@ -5,8 +5,8 @@
 import type { Subscription } from 'rxjs';
 import { defer, distinctUntilChanged, interval, map, startWith, switchMap } from 'rxjs';
 import { WebSocket } from 'ws';
-import { observe } from '../../../adapters/reducer/observe.js';
-import type { HeldLock } from '../../../adapters/recipes/locks.js';
+import { observe } from '../../../../adapters/node/reducer/observe.js';
+import type { HeldLock } from '../../../../adapters/node/recipes/locks.js';
 import type { ChaosCluster } from '../chaos-cluster.js';
 import type { StateHistory } from './state-history.js';
 import { mostVersions } from './member-faults.js';

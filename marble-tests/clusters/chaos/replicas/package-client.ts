@@ -3,10 +3,10 @@
  * history uses the outcomes that its errors report.
  */
 import { WebSocket } from 'ws';
-import type { Client } from '../../../adapters/reducer/client.js';
-import { client } from '../../../adapters/reducer/client.js';
-import { RequestError } from '../../../adapters/state-machine/state-machine.js';
-import type { SliceCommand } from '../../../adapters/recipes/slices.js';
+import type { Client } from '../../../../adapters/node/reducer/client.js';
+import { client } from '../../../../adapters/node/reducer/client.js';
+import { RequestError } from '../../../../adapters/state-machine/state-machine.js';
+import type { SliceCommand } from '../../../../adapters/node/recipes/slices.js';
 import type { ReplicaAnswer, ReplicaCommand } from './requests.js';
 import { callTimeoutMs } from './requests.js';
 import type { Result } from './reducer.mjs';

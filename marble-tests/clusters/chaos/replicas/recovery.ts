@@ -1,5 +1,5 @@
 /** After the faults: all replicas have the same state, and all effects are done. */
-import { Random } from '../../../adapters/testing/simulation/faults.js';
+import { Random } from '../../../../adapters/tools/testing/simulation/faults.js';
 import { lastCalls } from '../workload.js';
 import type { ChaosCluster } from '../chaos-cluster.js';
 import type { MemberStatus } from '../wait-for-leader.js';

@@ -1,5 +1,5 @@
-import type { Reducer } from '../../../adapters/reducer/replica.js';
-import type { CommandPosition } from '../../../adapters/state-machine/options.js';
+import type { Reducer } from '../../../../adapters/node/reducer/replica.js';
+import type { CommandPosition } from '../../../../adapters/state-machine/options.js';
 import type { Done, VersionedPosition, ReplicaCommand } from './requests.js';
 
 export interface State extends VersionedPosition {

@@ -1,5 +1,5 @@
 /** Sends requests to the program of a replica, as JSON over HTTP. */
-import type { ReplicaStatus } from '../../../adapters/reducer/replica.js';
+import type { ReplicaStatus } from '../../../../adapters/node/reducer/replica.js';
 
 /** A command for the reducer of the program. */
 export interface ReplicaCommand {

@@ -2,7 +2,7 @@
  * Checks the states that nodes, clients and observers report: a version has the same digest
  * everywhere, and reads are linearizable.
  */
-import { linesOfFile } from '../../trace/trace-lines.js';
+import { linesOfFile } from '../../../trace/trace-lines.js';
 import type { Position, VersionedPosition, StateVersion } from './requests.js';
 import { isPastLimits } from './request-id-limits.mjs';
 

@@ -3,7 +3,7 @@
  */
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { Random } from '../../../adapters/testing/simulation/faults.js';
+import { Random } from '../../../../adapters/tools/testing/simulation/faults.js';
 import { formatCounts } from '../campaign.js';
 import type { ChaosCluster } from '../chaos-cluster.js';
 import type { HistoryFile } from '../history-file.js';

@@ -1,7 +1,7 @@
 /** Compares the firings around each change of the clocks with a walk along the clock. */
 import { expect, it } from 'vitest';
-import { nextFiring } from '../../../adapters/app/model/calendar.js';
-import { inCampaign } from '../../search.js';
+import { nextFiring } from '../../../../adapters/data/app/model/calendar.js';
+import { inCampaign } from '../../../search.js';
 
 const stepMs = 15 * 60_000;
 const dayMs = 86_400_000;

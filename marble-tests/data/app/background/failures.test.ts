@@ -2,13 +2,13 @@
 import { throwError } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { editCall } from '../../../adapters/app/admin/edits.js';
-import type { Target } from '../../../adapters/app/client/api.js';
-import { targetOf } from '../../../adapters/app/client/api.js';
-import { Reader } from '../../../adapters/app/data/reader.js';
-import type { When } from '../../../adapters/app/index.js';
-import { defineApp, Refused, table } from '../../../adapters/app/index.js';
-import { timersOf } from '../../../adapters/app/leader/context.js';
+import { editCall } from '../../../../adapters/data/app/admin/edits.js';
+import type { Target } from '../../../../adapters/data/app/client/api.js';
+import { targetOf } from '../../../../adapters/data/app/client/api.js';
+import { Reader } from '../../../../adapters/data/app/data/reader.js';
+import type { When } from '../../../../adapters/data/app/index.js';
+import { defineApp, Refused, table } from '../../../../adapters/data/app/index.js';
+import { timersOf } from '../../../../adapters/data/app/leader/commands/context.js';
 import { SteppedCluster } from '../stepped-cluster.js';
 
 const { app, command, query, task, trigger } = defineApp({

@@ -17,11 +17,11 @@ import {
 } from 'rxjs';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { editCall } from '../../../adapters/app/admin/edits.js';
-import type { Target } from '../../../adapters/app/client/api.js';
-import { targetOf } from '../../../adapters/app/client/api.js';
-import type { TaskContext } from '../../../adapters/app/index.js';
-import { withPrefix } from '../../../adapters/store/index.js';
+import { editCall } from '../../../../adapters/data/app/admin/edits.js';
+import type { Target } from '../../../../adapters/data/app/client/api.js';
+import { targetOf } from '../../../../adapters/data/app/client/api.js';
+import type { TaskContext } from '../../../../adapters/data/app/index.js';
+import { withPrefix } from '../../../../adapters/data/store/index.js';
 import { app, command, disksOf, procedures, startJournal, task } from '../journal.js';
 import { SteppedCluster } from '../stepped-cluster.js';
 import { timeline } from '../timeline.js';

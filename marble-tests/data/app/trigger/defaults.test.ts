@@ -1,7 +1,7 @@
 /** A trigger never mixes two defaults of a field, in whichever way it reads the record. */
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { migration } from '../../../adapters/app/index.js';
+import { migration } from '../../../../adapters/data/app/index.js';
 import { Order, revenue, Shop, trigger, version } from './shop.js';
 
 const refused = 'rxraft/trigger';

@@ -1,7 +1,7 @@
 /** Triggers in the writes of operators, migrations and presence. */
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { migration } from '../../../adapters/app/index.js';
+import { migration } from '../../../../adapters/data/app/index.js';
 import { upTo } from '../stepped-cluster.js';
 import type { Order } from './shop.js';
 import { app, presence, revenue, Shop, trigger, version } from './shop.js';

@@ -3,11 +3,11 @@ import type { BetterAuthOptions } from 'better-auth';
 import { organization } from 'better-auth/plugins/organization';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { editCall } from '../../../adapters/app/admin/edits.js';
-import { tableOf } from '../../../adapters/app/auth/models.js';
-import type { Target } from '../../../adapters/app/client/api.js';
-import { targetOf } from '../../../adapters/app/client/api.js';
-import { Refused } from '../../../adapters/app/index.js';
+import { editCall } from '../../../../adapters/data/app/admin/edits.js';
+import { tableOf } from '../../../../adapters/data/app/auth/models.js';
+import type { Target } from '../../../../adapters/data/app/client/api.js';
+import { targetOf } from '../../../../adapters/data/app/client/api.js';
+import { Refused } from '../../../../adapters/data/app/index.js';
 import { ann, app, command, openPage, startLogins, team, trigger } from '../logins.js';
 
 const is = (field: string, value: string) => [{ field, value }];

@@ -3,12 +3,12 @@ import { admin } from 'better-auth/plugins/admin';
 import { organization } from 'better-auth/plugins/organization';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { editCall } from '../../../adapters/app/admin/edits.js';
-import { byIndex, tableOf } from '../../../adapters/app/auth/models.js';
-import type { Target } from '../../../adapters/app/client/api.js';
-import { targetOf } from '../../../adapters/app/client/api.js';
-import type { ContextOf } from '../../../adapters/app/index.js';
-import { Refused } from '../../../adapters/app/index.js';
+import { editCall } from '../../../../adapters/data/app/admin/edits.js';
+import { byIndex, tableOf } from '../../../../adapters/data/app/auth/models.js';
+import type { Target } from '../../../../adapters/data/app/client/api.js';
+import { targetOf } from '../../../../adapters/data/app/client/api.js';
+import type { ContextOf } from '../../../../adapters/data/app/index.js';
+import { Refused } from '../../../../adapters/data/app/index.js';
 import { ann, app, command, startLogins, team, trigger } from '../logins.js';
 
 type Context = Pick<ContextOf<typeof command>, 'db' | 'schedule'>;

@@ -3,8 +3,8 @@ import type { BetterAuthOptions } from 'better-auth';
 import { betterAuth } from 'better-auth';
 import { organization } from 'better-auth/plugins/organization';
 import { expect, it } from 'vitest';
-import { tableOf } from '../../../adapters/app/auth/models.js';
-import { Refused } from '../../../adapters/app/index.js';
+import { tableOf } from '../../../../adapters/data/app/auth/models.js';
+import { Refused } from '../../../../adapters/data/app/index.js';
 import { ann, app, startLogins, team, trigger } from '../logins.js';
 
 /** A trigger refuses each change of the model after `refuse`, with that code. */

@@ -1,7 +1,7 @@
 /** Triggers on the tables of a login. */
 import { expect, it } from 'vitest';
-import { Refused } from '../../../adapters/app/index.js';
-import type { TableWriter } from '../../../adapters/app/index.js';
+import { Refused } from '../../../../adapters/data/app/index.js';
+import type { TableWriter } from '../../../../adapters/data/app/index.js';
 import { ann, app, command, startLogins, team, trigger } from '../logins.js';
 
 it('sees a sign-up and its cascade, which a refused delete undoes', async () => {

@@ -1,11 +1,11 @@
 /** A trigger comes to a full table, and leaves it again. */
 import { NEVER } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { migration, triggerState } from '../../../adapters/app/index.js';
-import * as chain from '../../../adapters/app/data/chain.js';
-import { TriggerRegistry } from '../../../adapters/app/data/triggers.js';
-import * as duties from '../../../adapters/app/leader/trigger-duties.js';
-import { numberBytes, writeNumber } from '../../../adapters/store/index.js';
+import { migration, triggerState } from '../../../../adapters/data/app/index.js';
+import * as chain from '../../../../adapters/data/app/data/chain.js';
+import { TriggerRegistry } from '../../../../adapters/data/app/data/triggers.js';
+import * as duties from '../../../../adapters/data/app/leader/triggers/trigger-duties.js';
+import { numberBytes, writeNumber } from '../../../../adapters/data/store/index.js';
 import { app, query, revenue, Shop, trigger, version } from './shop.js';
 
 const existing = { existing: true };

@@ -2,7 +2,7 @@
 import { noop } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { migration, triggerState } from '../../../adapters/app/index.js';
+import { migration, triggerState } from '../../../../adapters/data/app/index.js';
 import { app, command, Order, presence, revenue, Shop, trigger, version } from './shop.js';
 
 const refused = 'rxraft/trigger';

@@ -2,10 +2,10 @@
 import { noop } from 'rxjs';
 import { expect, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import type { Admin } from '../../../adapters/app/admin/admin.js';
-import type { App, ContextOf, Procedure } from '../../../adapters/app/index.js';
-import { defineApp, table } from '../../../adapters/app/index.js';
-import type { AppClusterOptions } from '../../../adapters/testing/app-cluster.js';
+import type { Admin } from '../../../../adapters/data/app/admin/admin.js';
+import type { App, ContextOf, Procedure } from '../../../../adapters/data/app/index.js';
+import { defineApp, table } from '../../../../adapters/data/app/index.js';
+import type { AppClusterOptions } from '../../../../adapters/tools/testing/app-cluster.js';
 import { SteppedCluster, upTo } from '../stepped-cluster.js';
 
 export const Order = z.object({ cents: z.number(), tag: z.string().optional() });

@@ -2,8 +2,8 @@
 import { noop } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { startApp } from '../../../adapters/app/node.js';
-import { freeAddresses } from '../../free-addresses.js';
+import { startApp } from '../../../../adapters/data/app/node.js';
+import { freeAddresses } from '../../../free-addresses.js';
 import { newFolder } from '../served.js';
 import { app, command, revenue, trigger } from './shop.js';
 

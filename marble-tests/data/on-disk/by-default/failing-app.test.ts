@@ -2,8 +2,8 @@
 import { firstValueFrom, timer } from 'rxjs';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { optimistic } from '../../../adapters/app/client/connect.js';
-import { cron, defineApp, table } from '../../../adapters/app/index.js';
+import { optimistic } from '../../../../adapters/data/app/client/connect.js';
+import { cron, defineApp, table } from '../../../../adapters/data/app/index.js';
 import { seen } from '../../app/slow-link.js';
 import { SteppedCluster } from '../../app/stepped-cluster.js';
 import { failEachReader } from './read-faults.js';

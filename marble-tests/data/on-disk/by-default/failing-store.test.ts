@@ -3,7 +3,7 @@ import { firstValueFrom, shareReplay, timer } from 'rxjs';
 import { expect, it } from 'vitest';
 import type { Node } from '../../key-value/clocked-cluster.js';
 import { ClockedCluster } from '../../key-value/clocked-cluster.js';
-import { pass, settle } from '../../stepped-time.js';
+import { pass, settle } from '../../../stepped-time.js';
 import { failEachReader } from './read-faults.js';
 
 /** The values that a watch has reported. */

@@ -2,9 +2,9 @@
 import { firstValueFrom, Subject } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { defineApp, table } from '../../../adapters/app/index.js';
-import type { FileStore } from '../../../adapters/store/disk/file-store.js';
-import type { Pages } from '../../../adapters/store/disk/pages.js';
+import { defineApp, table } from '../../../../adapters/data/app/index.js';
+import type { FileStore } from '../../../../adapters/data/store/disk/file-store.js';
+import type { Pages } from '../../../../adapters/data/store/disk/pages.js';
 import { SteppedCluster } from '../../app/stepped-cluster.js';
 
 const { app, command, query } = defineApp({

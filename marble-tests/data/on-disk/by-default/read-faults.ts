@@ -1,9 +1,9 @@
 /** Runs a workload again and again, and fails one read in each run. */
 import { expect, onTestFinished, vi } from 'vitest';
-import { FileStore } from '../../../adapters/store/disk/file-store.js';
-import { Pages } from '../../../adapters/store/disk/pages.js';
-import { randomOf } from '../../../adapters/testing/storage-model.js';
-import { seed } from '../../search.js';
+import { FileStore } from '../../../../adapters/data/store/disk/file-store.js';
+import { Pages } from '../../../../adapters/data/store/disk/pages.js';
+import { randomOf } from '../../../../adapters/tools/testing/storage-model.js';
+import { seed } from '../../../search.js';
 
 /** They only pass reads on. */
 const plumbing = /store\/(disk|engine|overlay|records)|data\/(reader|selection|database|app-state)/;

@@ -2,16 +2,16 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { keyValueNode } from '../../../adapters/key-value/embedded.js';
-import { FileStore } from '../../../adapters/store/disk/file-store.js';
-import { PagedRecords } from '../../../adapters/store/disk/paged-records.js';
-import { Store } from '../../../adapters/store/store.js';
+import { keyValueNode } from '../../../../adapters/data/key-value/embedded.js';
+import { FileStore } from '../../../../adapters/data/store/disk/file-store.js';
+import { PagedRecords } from '../../../../adapters/data/store/disk/paged-records.js';
+import { Store } from '../../../../adapters/data/store/store.js';
 import { ann, notes } from '../../app/notes.js';
 import { newFolder, startOne } from '../../app/served.js';
 import { SteppedCluster } from '../../app/stepped-cluster.js';
-import { freeAddresses } from '../../free-addresses.js';
+import { freeAddresses } from '../../../free-addresses.js';
 import { ClockedCluster } from '../../key-value/clocked-cluster.js';
-import { pass } from '../../stepped-time.js';
+import { pass } from '../../../stepped-time.js';
 
 const fileIn = (folder: string): string => readFileSync(join(folder, 'records.sqlite'), 'latin1');
 

@@ -4,30 +4,33 @@
  * file to open, so it only gets the tree of pages, as does a store without a node.
  */
 import { vi } from 'vitest';
-import type * as Host from '../../../adapters/key-value/host.js';
-import type { Machine } from '../../../adapters/replica/index.js';
-import type * as Files from '../../../adapters/store/disk/file-store.js';
-import { pageLimits } from '../../../adapters/store/disk/pages.js';
-import type * as Clusters from '../../../adapters/testing/memory-cluster.js';
+import type * as Host from '../../../../adapters/data/key-value/host.js';
+import type { Machine } from '../../../../adapters/node/replica/index.js';
+import type * as Files from '../../../../adapters/data/store/disk/file-store.js';
+import { pageLimits } from '../../../../adapters/data/store/disk/pages.js';
+import type * as Clusters from '../../../../adapters/tools/testing/memory-cluster.js';
 
 Object.assign(pageLimits, { cacheBytes: 32 << 10, commitBytes: 256 << 10 });
 
-vi.mock('../../../adapters/key-value/host.js', async (original): Promise<typeof Host> => {
+vi.mock('../../../../adapters/data/key-value/host.js', async (original): Promise<typeof Host> => {
   const host = await original<typeof Host>();
   return { ...host, storeSettingsOf: (given) => host.storeSettingsOf({ onDisk: true, ...given }) };
 });
 
-vi.mock('../../../adapters/store/engine/ordered-map.js', async () => ({
+vi.mock('../../../../adapters/data/store/engine/ordered-map.js', async () => ({
   OrderedMap: (await import('./stand-ins.js')).CommittingRecords,
 }));
 
-vi.mock('../../../adapters/store/disk/file-store.js', async (original): Promise<typeof Files> => {
-  const files = await original<typeof Files>();
-  const { withFile } = await import('./stand-ins.js');
-  return { ...files, createStore: withFile(files.createStore) };
-});
+vi.mock(
+  '../../../../adapters/data/store/disk/file-store.js',
+  async (original): Promise<typeof Files> => {
+    const files = await original<typeof Files>();
+    const { withFile } = await import('./stand-ins.js');
+    return { ...files, createStore: withFile(files.createStore) };
+  },
+);
 
-vi.mock('../../../adapters/testing/memory-cluster.js', async (original) => {
+vi.mock('../../../../adapters/tools/testing/memory-cluster.js', async (original) => {
   const { MemoryCluster } = await original<typeof Clusters>();
   const { placeOnDisk } = await import('./stand-ins.js');
   class ClusterWithFiles extends MemoryCluster<Clusters.Member> {
@@ -41,7 +44,7 @@ vi.mock('../../../adapters/testing/memory-cluster.js', async (original) => {
 });
 
 // A pause after real time would let virtual time run on, by the load of the machine.
-vi.mock('../../../adapters/replica/file/pace.js', () => ({
+vi.mock('../../../../adapters/node/replica/file/pace.js', () => ({
   Pace: class {
     readonly isDue = false;
     readonly isBlocking = (): boolean => false;

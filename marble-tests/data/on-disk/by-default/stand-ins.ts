@@ -1,9 +1,9 @@
 /** What `setup.ts` puts in the place of records in memory. */
 import { expect } from 'vitest';
-import { runningTestScheduler } from '../../../adapters/clock/diagram-end.js';
-import { PagedRecords } from '../../../adapters/store/disk/paged-records.js';
-import { Pages } from '../../../adapters/store/disk/pages.js';
-import type { createStore, Fields, Store } from '../../../adapters/store/index.js';
+import { runningTestScheduler } from '../../../../adapters/clock/diagram-end.js';
+import { PagedRecords } from '../../../../adapters/data/store/disk/paged-records.js';
+import { Pages } from '../../../../adapters/data/store/disk/pages.js';
+import type { createStore, Fields, Store } from '../../../../adapters/data/store/index.js';
 import { MemoryFile } from '../../store/memory-file.js';
 
 /** By the store, and by the disk of its node. */

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { noLoad } from '../../../adapters/server/dashboard/summaries.js';
-import { Samples } from '../../../adapters/server/dashboard/page/charts.js';
+import { noLoad } from '../../../../adapters/node/server/dashboard/summaries.js';
+import { Samples } from '../../../../adapters/node/server/dashboard/page/charts.js';
 
 it('adds the rates of successful requests of all nodes, however often each has reported', () => {
   const samples = new Samples();

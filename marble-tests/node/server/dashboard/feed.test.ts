@@ -3,17 +3,20 @@
  */
 import { map, mergeMap } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { DashboardFeed } from '../../../adapters/server/dashboard/feed.js';
-import type { DashboardFrame, StatusFrame } from '../../../adapters/server/dashboard/protocol.js';
-import type { NodeStatus } from '../../../adapters/replica/protocol.js';
-import type { Action } from '../../../lib/action.js';
-import { clusterOf } from '../../../lib/cluster-config.js';
-import type { LogEntry } from '../../../lib/entries.js';
-import { entriesOf } from '../../../lib/entries.js';
-import type { Message } from '../../../lib/message.js';
-import type { LogPosition } from '../../../lib/position.js';
-import { ofType } from '../../../lib/selectors.js';
-import { marbles } from '../../marbles.js';
+import { DashboardFeed } from '../../../../adapters/node/server/dashboard/feed.js';
+import type {
+  DashboardFrame,
+  StatusFrame,
+} from '../../../../adapters/node/server/dashboard/protocol.js';
+import type { NodeStatus } from '../../../../adapters/node/replica/protocol.js';
+import type { Action } from '../../../../lib/action.js';
+import { clusterOf } from '../../../../lib/cluster-config.js';
+import type { LogEntry } from '../../../../lib/entries.js';
+import { entriesOf } from '../../../../lib/entries.js';
+import type { Message } from '../../../../lib/message.js';
+import type { LogPosition } from '../../../../lib/position.js';
+import { ofType } from '../../../../lib/selectors.js';
+import { marbles } from '../../../marbles.js';
 
 type Bytes = Uint8Array;
 

@@ -1,6 +1,6 @@
 /** The files of the dashboard, and their content security policy. */
 import { describe, expect, it } from 'vitest';
-import { clusterFile, pageFile } from '../../../adapters/server/dashboard/files.js';
+import { clusterFile, pageFile } from '../../../../adapters/node/server/dashboard/files.js';
 
 describe('the files of the page', () => {
   it('are the only ones that a path can reach', () => {

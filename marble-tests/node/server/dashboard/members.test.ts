@@ -2,17 +2,20 @@
 import type { Subscription } from 'rxjs';
 import { BehaviorSubject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { Role } from '../../../lib/action.js';
-import { noCluster } from '../../../lib/cluster-config.js';
-import { origin } from '../../../lib/position.js';
-import { noLoad } from '../../../adapters/server/dashboard/summaries.js';
-import type { DashboardFrame, StatusFrame } from '../../../adapters/server/dashboard/protocol.js';
-import type { Members } from '../../../adapters/server/dashboard/page/members.js';
-import { connectToMembers } from '../../../adapters/server/dashboard/page/members.js';
-import type { ConnectionEvent } from '../../../adapters/server/dashboard/page/connection.js';
-import { Model } from '../../../adapters/server/dashboard/page/model.js';
-import type { Outcome } from '../../../adapters/server/dashboard/page/requests.js';
-import { Requests } from '../../../adapters/server/dashboard/page/requests.js';
+import type { Role } from '../../../../lib/action.js';
+import { noCluster } from '../../../../lib/cluster-config.js';
+import { origin } from '../../../../lib/position.js';
+import { noLoad } from '../../../../adapters/node/server/dashboard/summaries.js';
+import type {
+  DashboardFrame,
+  StatusFrame,
+} from '../../../../adapters/node/server/dashboard/protocol.js';
+import type { Members } from '../../../../adapters/node/server/dashboard/page/members.js';
+import { connectToMembers } from '../../../../adapters/node/server/dashboard/page/members.js';
+import type { ConnectionEvent } from '../../../../adapters/node/server/dashboard/page/connection.js';
+import { Model } from '../../../../adapters/node/server/dashboard/page/model.js';
+import type { Outcome } from '../../../../adapters/node/server/dashboard/page/requests.js';
+import { Requests } from '../../../../adapters/node/server/dashboard/page/requests.js';
 
 let sockets: FakeSocket[];
 let events: ConnectionEvent[];

@@ -2,9 +2,9 @@
 import { once } from 'node:events';
 import { expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
-import { dashboardProtocol } from '../../../adapters/server/dashboard/protocol.js';
-import { start, startOne } from '../../app/served.js';
-import { freeAddresses } from '../../free-addresses.js';
+import { dashboardProtocol } from '../../../../adapters/node/server/dashboard/protocol.js';
+import { start, startOne } from '../../../data/app/served.js';
+import { freeAddresses } from '../../../free-addresses.js';
 
 function firstEvent(address: string, id: string) {
   const socket = new WebSocket(`ws://${address}/live?node=${id}`, dashboardProtocol);

@@ -6,12 +6,15 @@ import type { Subscription } from 'rxjs';
 import { NEVER, Subject } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import type { DashboardServerOptions } from '../../../adapters/server/dashboard/server.js';
-import { dashboardServer } from '../../../adapters/server/dashboard/server.js';
-import { refusePage, validateAllowedOrigin } from '../../../adapters/server/access.js';
-import { dashboardProtocol } from '../../../adapters/server/dashboard/protocol.js';
-import type { PageAnswer, PageRequest } from '../../../adapters/server/dashboard/requests.js';
-import { maxRequestBytes } from '../../../adapters/server/dashboard/requests.js';
+import type { DashboardServerOptions } from '../../../../adapters/node/server/dashboard/server.js';
+import { dashboardServer } from '../../../../adapters/node/server/dashboard/server.js';
+import { refusePage, validateAllowedOrigin } from '../../../../adapters/node/server/access.js';
+import { dashboardProtocol } from '../../../../adapters/node/server/dashboard/protocol.js';
+import type {
+  PageAnswer,
+  PageRequest,
+} from '../../../../adapters/node/server/dashboard/requests.js';
+import { maxRequestBytes } from '../../../../adapters/node/server/dashboard/requests.js';
 
 let server: Server;
 let serving: Subscription;

@@ -4,15 +4,15 @@ import type {
   DashboardEvent,
   MessagesSeen,
   StatusFrame,
-} from '../../../adapters/server/dashboard/protocol.js';
+} from '../../../../adapters/node/server/dashboard/protocol.js';
 import {
   activePeersAt,
   clusterAt,
   maxAgeMs,
   Timeline,
-} from '../../../adapters/server/dashboard/page/timeline.js';
-import { noLoad } from '../../../adapters/server/dashboard/summaries.js';
-import { noCluster } from '../../../lib/cluster-config.js';
+} from '../../../../adapters/node/server/dashboard/page/timeline.js';
+import { noLoad } from '../../../../adapters/node/server/dashboard/summaries.js';
+import { noCluster } from '../../../../lib/cluster-config.js';
 
 const call: Omit<MessagesSeen, 'type' | 'at' | 'peers'> = {
   kind: 'append',

@@ -4,12 +4,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { NEVER } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { clusterReport, formatReport } from '../../../adapters/cli/status.js';
-import { keyValueMachine } from '../../../adapters/key-value/machine.js';
-import { HostedNode } from '../../../adapters/server/host.js';
-import type { HostOptions } from '../../../adapters/server/options.js';
-import { createStore } from '../../../adapters/store/index.js';
-import { freeAddresses } from '../../free-addresses.js';
+import { clusterReport, formatReport } from '../../../../adapters/tools/cli/cluster/status.js';
+import { keyValueMachine } from '../../../../adapters/data/key-value/machine.js';
+import { HostedNode } from '../../../../adapters/node/server/host.js';
+import type { HostOptions } from '../../../../adapters/node/server/options.js';
+import { createStore } from '../../../../adapters/data/store/index.js';
+import { freeAddresses } from '../../../free-addresses.js';
 
 async function seenWith(archiver: HostOptions['archiver']) {
   const folder = mkdtempSync(join(tmpdir(), 'rxraft-'));

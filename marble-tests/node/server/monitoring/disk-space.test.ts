@@ -1,7 +1,7 @@
 import { tmpdir } from 'node:os';
 import { firstValueFrom } from 'rxjs';
 import { expect, it } from 'vitest';
-import { diskSpace$, diskWarning } from '../../../adapters/server/monitoring/disk-space.js';
+import { diskSpace$, diskWarning } from '../../../../adapters/node/server/monitoring/disk-space.js';
 
 it.each([
   [2e9, 1e12, 0, false],

@@ -4,15 +4,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { filter, firstValueFrom, map, NEVER, timer } from 'rxjs';
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
-import { clusterReport } from '../../../adapters/cli/status.js';
-import { inlineSnapshots } from '../../../adapters/codec/snapshot-store.js';
-import { byteCodec } from '../../../adapters/codec/values.js';
-import { websocketNetwork } from '../../../adapters/network/websocket/websocket-network.js';
-import { askNode } from '../../../adapters/server/ask-node.js';
-import type { Replica, ReplicaOptions } from '../../../adapters/reducer/replica.js';
-import { replica } from '../../../adapters/reducer/replica.js';
-import { emptyEntries } from '../../../lib/entries.js';
-import { freeAddresses } from '../../free-addresses.js';
+import { clusterReport } from '../../../../adapters/tools/cli/cluster/status.js';
+import { inlineSnapshots } from '../../../../adapters/codec/snapshot-store.js';
+import { byteCodec } from '../../../../adapters/codec/values.js';
+import { websocketNetwork } from '../../../../adapters/network/websocket/websocket-network.js';
+import { askNode } from '../../../../adapters/node/server/ask-node.js';
+import type { Replica, ReplicaOptions } from '../../../../adapters/node/reducer/replica.js';
+import { replica } from '../../../../adapters/node/reducer/replica.js';
+import { emptyEntries } from '../../../../lib/entries.js';
+import { freeAddresses } from '../../../free-addresses.js';
 
 type Counter = Replica<number, string, null>;
 

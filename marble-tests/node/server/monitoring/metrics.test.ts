@@ -8,14 +8,14 @@ import {
   PeriodicExportingMetricReader,
 } from '@opentelemetry/sdk-metrics';
 import { describe, expect, it } from 'vitest';
-import type { NodeStatus } from '../../../adapters/replica/protocol.js';
-import { NodeMetrics } from '../../../adapters/server/monitoring/metrics.js';
-import type { Meter } from '../../../adapters/server/monitoring/open-telemetry.js';
-import type { Action } from '../../../lib/action.js';
-import { clusterOf } from '../../../lib/cluster-config.js';
-import { emptyEntries } from '../../../lib/entries.js';
-import type { Message } from '../../../lib/message.js';
-import { marbles } from '../../marbles.js';
+import type { NodeStatus } from '../../../../adapters/node/replica/protocol.js';
+import { NodeMetrics } from '../../../../adapters/node/server/monitoring/metrics.js';
+import type { Meter } from '../../../../adapters/node/server/monitoring/open-telemetry.js';
+import type { Action } from '../../../../lib/action.js';
+import { clusterOf } from '../../../../lib/cluster-config.js';
+import { emptyEntries } from '../../../../lib/entries.js';
+import type { Message } from '../../../../lib/message.js';
+import { marbles } from '../../../marbles.js';
 
 const status: NodeStatus = {
   id: 'n1',
@@ -245,7 +245,7 @@ it('reports the missed changes and the pass of each trigger', async () => {
 });
 
 describe('examples/monitoring', () => {
-  const folder = fileURLToPath(new URL('../../../examples/monitoring/', import.meta.url));
+  const folder = fileURLToPath(new URL('../../../../examples/monitoring/', import.meta.url));
 
   it.each(['alerts.yml', 'grafana.json'])('%s uses only metrics that a node has', async (file) => {
     const text = readFileSync(folder + file, 'utf8');

@@ -1,8 +1,8 @@
 /** Whether a node is ready, for load balancers. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { Progress } from '../../../adapters/server/monitoring/readiness.js';
-import { unreadinessOf } from '../../../adapters/server/monitoring/readiness.js';
-import { Overloaded } from '../../../adapters/errors.js';
+import type { Progress } from '../../../../adapters/node/server/monitoring/readiness.js';
+import { unreadinessOf } from '../../../../adapters/node/server/monitoring/readiness.js';
+import { Overloaded } from '../../../../adapters/errors.js';
 
 const follower: Progress = {
   id: 'n1',

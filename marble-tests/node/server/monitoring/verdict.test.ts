@@ -1,11 +1,11 @@
 /** The first sentence of `rxraft status`, `/status` and the dashboard. */
 import { describe, expect, it } from 'vitest';
-import type { NodeReport } from '../../../adapters/server/monitoring/verdict.js';
+import type { NodeReport } from '../../../../adapters/node/server/monitoring/verdict.js';
 import {
   conflictNotice,
   headlineOf,
   verdictOf,
-} from '../../../adapters/server/monitoring/verdict.js';
+} from '../../../../adapters/node/server/monitoring/verdict.js';
 
 /**
  * A cluster with the voters n1 to n`count`. The leader n1 and its followers answer, except for

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { AuditLog } from '../../../adapters/server/security/audit.js';
-import { newFolder } from '../../storage/disk/history.js';
+import { AuditLog } from '../../../../adapters/node/server/security/audit.js';
+import { newFolder } from '../../../storage/disk/history.js';
 
 /** Each burst has 75 refusals: its client, its second, and how many of them are logged. */
 it.each([

@@ -5,11 +5,11 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
-import { makeCertificates } from '../../../adapters/cli/certs-command.js';
-import { clusterReport } from '../../../adapters/cli/status.js';
-import { Certificates } from '../../../adapters/server/security/certificates.js';
-import { replica } from '../../../adapters/reducer/replica.js';
-import { freeAddresses } from '../../free-addresses.js';
+import { makeCertificates } from '../../../../adapters/tools/cli/cluster/certs-command.js';
+import { clusterReport } from '../../../../adapters/tools/cli/cluster/status.js';
+import { Certificates } from '../../../../adapters/node/server/security/certificates.js';
+import { replica } from '../../../../adapters/node/reducer/replica.js';
+import { freeAddresses } from '../../../free-addresses.js';
 
 const base = mkdtempSync(join(tmpdir(), 'issued-'));
 const read = (path: string): string => readFileSync(join(base, path), 'utf8');

@@ -20,21 +20,24 @@ import {
   onTestFinished,
   vi,
 } from 'vitest';
-import { addAuthority, makeCertificates } from '../../../adapters/cli/certs-command.js';
-import { openSocket, peerPath } from '../../../adapters/network/websocket/connection.js';
-import { encodeHello } from '../../../adapters/network/websocket/handshake.js';
-import type { DialTls } from '../../../adapters/network/websocket/options.js';
-import type { NodeAnswer, NodeRequest } from '../../../adapters/replica/protocol.js';
-import { nodeProtocol } from '../../../adapters/replica/protocol.js';
-import type { Identity } from '../../../adapters/rpc/identity.js';
-import type { Connection } from '../../../adapters/rpc/connection.js';
-import { connect } from '../../../adapters/rpc/node-connection.js';
-import type { Failure } from '../../../adapters/rpc/protocol.js';
-import { Certificates } from '../../../adapters/server/security/certificates.js';
-import type { HostEvent } from '../../../adapters/server/events.js';
-import type { Replica, ReplicaOptions } from '../../../adapters/reducer/replica.js';
-import { replica } from '../../../adapters/reducer/replica.js';
-import { freeAddresses } from '../../free-addresses.js';
+import {
+  addAuthority,
+  makeCertificates,
+} from '../../../../adapters/tools/cli/cluster/certs-command.js';
+import { openSocket, peerPath } from '../../../../adapters/network/websocket/connection.js';
+import { encodeHello } from '../../../../adapters/network/websocket/handshake.js';
+import type { DialTls } from '../../../../adapters/network/websocket/options.js';
+import type { NodeAnswer, NodeRequest } from '../../../../adapters/node/replica/protocol.js';
+import { nodeProtocol } from '../../../../adapters/node/replica/protocol.js';
+import type { Identity } from '../../../../adapters/node/rpc/identity.js';
+import type { Connection } from '../../../../adapters/node/rpc/connection.js';
+import { connect } from '../../../../adapters/node/rpc/node-connection.js';
+import type { Failure } from '../../../../adapters/node/rpc/protocol.js';
+import { Certificates } from '../../../../adapters/node/server/security/certificates.js';
+import type { HostEvent } from '../../../../adapters/node/server/events.js';
+import type { Replica, ReplicaOptions } from '../../../../adapters/node/reducer/replica.js';
+import { replica } from '../../../../adapters/node/reducer/replica.js';
+import { freeAddresses } from '../../../free-addresses.js';
 
 type Counter = Replica<number, number, number>;
 

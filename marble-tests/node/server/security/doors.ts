@@ -2,15 +2,15 @@
  * Each way into the node of an app, and the clients that get through it. When the node gains a
  * path or a type of request, `doors.slow.test.ts` fails until it has a row here.
  */
-import type { Rows } from '../../../adapters/app/admin/reads.js';
-import { encodeBatch } from '../../../adapters/app/leader/calls.js';
-import { plainValues } from '../../../adapters/app/model/users.js';
-import type { Request } from '../../../adapters/key-value/protocol.js';
-import { toNodeRequest, toStoreAnswer } from '../../../adapters/key-value/protocol.js';
-import type { NodeAnswer, NodeRequest } from '../../../adapters/replica/protocol.js';
-import { nodeProtocol } from '../../../adapters/replica/protocol.js';
-import type { Operation, Range } from '../../../adapters/store/index.js';
-import { allKeys, encodeTransaction, withPrefix } from '../../../adapters/store/index.js';
+import type { Rows } from '../../../../adapters/data/app/admin/reads.js';
+import { encodeBatch } from '../../../../adapters/data/app/leader/commands/calls.js';
+import { plainValues } from '../../../../adapters/data/app/model/users.js';
+import type { Request } from '../../../../adapters/data/key-value/protocol.js';
+import { toNodeRequest, toStoreAnswer } from '../../../../adapters/data/key-value/protocol.js';
+import type { NodeAnswer, NodeRequest } from '../../../../adapters/node/replica/protocol.js';
+import { nodeProtocol } from '../../../../adapters/node/replica/protocol.js';
+import type { Operation, Range } from '../../../../adapters/data/store/index.js';
+import { allKeys, encodeTransaction, withPrefix } from '../../../../adapters/data/store/index.js';
 import type { PortClient, Seen } from './port-client.js';
 import { jsonOf } from './port-client.js';
 import type { TableName } from './vault.js';

@@ -1,7 +1,7 @@
 /** Addresses without a valid certificate or token get few TLS handshakes. */
 import { Server, Socket } from 'node:net';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { HandshakeLimit } from '../../../adapters/server/security/handshake-limit.js';
+import { HandshakeLimit } from '../../../../adapters/node/server/security/handshake-limit.js';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -2,14 +2,14 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
-import { makeCertificates } from '../../../adapters/cli/certs-command.js';
-import { keyValueNode } from '../../../adapters/key-value/embedded.js';
-import type { AccessRole, Identity } from '../../../adapters/reducer/replica.js';
-import { replica } from '../../../adapters/reducer/replica.js';
-import type { OnRequest } from '../../../adapters/server/http.js';
-import type { ProgramOptions } from '../../../adapters/server/program-options.js';
-import { newFolder, start } from '../../app/served.js';
-import { freeAddresses } from '../../free-addresses.js';
+import { makeCertificates } from '../../../../adapters/tools/cli/cluster/certs-command.js';
+import { keyValueNode } from '../../../../adapters/data/key-value/embedded.js';
+import type { AccessRole, Identity } from '../../../../adapters/node/reducer/replica.js';
+import { replica } from '../../../../adapters/node/reducer/replica.js';
+import type { OnRequest } from '../../../../adapters/node/server/http.js';
+import type { ProgramOptions } from '../../../../adapters/node/server/program-options.js';
+import { newFolder, start } from '../../../data/app/served.js';
+import { freeAddresses } from '../../../free-addresses.js';
 import { PortClient } from './port-client.js';
 
 const authorize = vi.fn(() => true);

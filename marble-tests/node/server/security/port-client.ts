@@ -6,19 +6,22 @@ import { text as textOf } from 'node:stream/consumers';
 import { createSecureContext } from 'node:tls';
 import { lastValueFrom, takeWhile, toArray } from 'rxjs';
 import { WebSocket } from 'ws';
-import { errorMessage } from '../../../adapters/errors.js';
-import { openSocket } from '../../../adapters/network/websocket/connection.js';
-import type { DialTls } from '../../../adapters/network/websocket/options.js';
-import type { NodeAnswer, NodeRequest } from '../../../adapters/replica/protocol.js';
-import { nodeProtocol } from '../../../adapters/replica/protocol.js';
-import type { Identity } from '../../../adapters/rpc/identity.js';
-import type { Connection } from '../../../adapters/rpc/connection.js';
-import { connect } from '../../../adapters/rpc/node-connection.js';
-import type { Failure } from '../../../adapters/rpc/protocol.js';
-import { encodeAnswer, isFailure } from '../../../adapters/rpc/protocol.js';
-import type { DashboardFrame } from '../../../adapters/server/dashboard/protocol.js';
-import { dashboardPath, dashboardProtocol } from '../../../adapters/server/dashboard/protocol.js';
-import { Certificates } from '../../../adapters/server/security/certificates.js';
+import { errorMessage } from '../../../../adapters/errors.js';
+import { openSocket } from '../../../../adapters/network/websocket/connection.js';
+import type { DialTls } from '../../../../adapters/network/websocket/options.js';
+import type { NodeAnswer, NodeRequest } from '../../../../adapters/node/replica/protocol.js';
+import { nodeProtocol } from '../../../../adapters/node/replica/protocol.js';
+import type { Identity } from '../../../../adapters/node/rpc/identity.js';
+import type { Connection } from '../../../../adapters/node/rpc/connection.js';
+import { connect } from '../../../../adapters/node/rpc/node-connection.js';
+import type { Failure } from '../../../../adapters/node/rpc/protocol.js';
+import { encodeAnswer, isFailure } from '../../../../adapters/node/rpc/protocol.js';
+import type { DashboardFrame } from '../../../../adapters/node/server/dashboard/protocol.js';
+import {
+  dashboardPath,
+  dashboardProtocol,
+} from '../../../../adapters/node/server/dashboard/protocol.js';
+import { Certificates } from '../../../../adapters/node/server/security/certificates.js';
 
 export interface Seen {
   readonly isAccepted: boolean;

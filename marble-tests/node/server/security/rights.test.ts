@@ -4,11 +4,11 @@ import type { IncomingMessage } from 'node:http';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { Request } from '../../../adapters/key-value/protocol.js';
-import { refuseKeys } from '../../../adapters/key-value/rights.js';
-import { toNodeRequest } from '../../../adapters/key-value/protocol.js';
-import { Tokens } from '../../../adapters/server/security/tokens.js';
-import { parseRights } from '../../../adapters/server/security/rights.js';
+import type { Request } from '../../../../adapters/data/key-value/protocol.js';
+import { refuseKeys } from '../../../../adapters/data/key-value/rights.js';
+import { toNodeRequest } from '../../../../adapters/data/key-value/protocol.js';
+import { Tokens } from '../../../../adapters/node/server/security/tokens.js';
+import { parseRights } from '../../../../adapters/node/server/security/rights.js';
 
 describe('rights', () => {
   it.each([

@@ -1,6 +1,6 @@
 /** An app with an ordinary and a secret table, whose records have bytes that tests search for. */
 import { z } from 'zod';
-import { defineApp, Refused, table } from '../../../adapters/app/index.js';
+import { defineApp, Refused, table } from '../../../../adapters/data/app/index.js';
 
 const Name = z.enum(['notes', 'vault']);
 export type TableName = z.infer<typeof Name>;

@@ -1,7 +1,7 @@
 /** An amount imports without its currency, if its column has only one. */
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { jsonSchemaOf } from '../../../adapters/app/model/json-schema.js';
+import { jsonSchemaOf } from '../../../../adapters/data/app/model/json-schema.js';
 import { readRows } from './read.js';
 
 const Row = z.object({ fee: z.number(), tip: z.number(), cents: z.int(), big: z.bigint() });

@@ -2,15 +2,15 @@
 import { Readable } from 'node:stream';
 import { onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { parseRecord } from '../../../adapters/app/admin/record-text.js';
-import { defineApp } from '../../../adapters/app/index.js';
-import { startApp } from '../../../adapters/app/node.js';
-import type { TableDefinitions } from '../../../adapters/app/model/table.js';
-import { AdminClient } from '../../../adapters/cli/app/admin-client.js';
-import type { ImportOptions } from '../../../adapters/cli/app/import.js';
-import { RecordImport } from '../../../adapters/cli/app/import.js';
-import { newFolder } from '../../app/served.js';
-import { freeAddresses } from '../../free-addresses.js';
+import { parseRecord } from '../../../../adapters/data/app/admin/record-text.js';
+import { defineApp } from '../../../../adapters/data/app/index.js';
+import { startApp } from '../../../../adapters/data/app/node.js';
+import type { TableDefinitions } from '../../../../adapters/data/app/model/table.js';
+import { AdminClient } from '../../../../adapters/tools/cli/app/admin-client.js';
+import type { ImportOptions } from '../../../../adapters/tools/cli/app/import.js';
+import { RecordImport } from '../../../../adapters/tools/cli/app/import.js';
+import { newFolder } from '../../../data/app/served.js';
+import { freeAddresses } from '../../../free-addresses.js';
 
 export async function openApp(tables: TableDefinitions) {
   const [listen = ''] = await freeAddresses(1);

@@ -2,13 +2,13 @@
 import { Readable } from 'node:stream';
 import { expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { table } from '../../../adapters/app/index.js';
-import { RecordImport } from '../../../adapters/cli/app/import.js';
-import { Import } from '../../../adapters/cli/import/keys.js';
-import { withStore } from '../../../adapters/cli/store.js';
-import { keyValueNode } from '../../../adapters/key-value/embedded.js';
-import { newFolder } from '../../app/served.js';
-import { freeAddresses } from '../../free-addresses.js';
+import { table } from '../../../../adapters/data/app/index.js';
+import { RecordImport } from '../../../../adapters/tools/cli/app/import.js';
+import { Import } from '../../../../adapters/tools/cli/import/keys.js';
+import { withStore } from '../../../../adapters/tools/cli/keys/store.js';
+import { keyValueNode } from '../../../../adapters/data/key-value/embedded.js';
+import { newFolder } from '../../../data/app/served.js';
+import { freeAddresses } from '../../../free-addresses.js';
 import { openApp } from './app.js';
 
 const isMissingOnly = true;

@@ -1,7 +1,7 @@
 /** A doubtful row is refused before it is written, and the error names the flag that settles it. */
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { jsonSchemaOf } from '../../../adapters/app/model/json-schema.js';
+import { jsonSchemaOf } from '../../../../adapters/data/app/model/json-schema.js';
 import { readRows } from './read.js';
 
 const Row = z.object({ city: z.string(), phone: z.string().optional(), n: z.number().optional() });

@@ -2,8 +2,8 @@
 import * as v from 'valibot';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { jsonSchemaOf } from '../../../adapters/app/model/json-schema.js';
-import { randomOf } from '../../../adapters/testing/storage-model.js';
+import { jsonSchemaOf } from '../../../../adapters/data/app/model/json-schema.js';
+import { randomOf } from '../../../../adapters/tools/testing/storage-model.js';
 import { readRows } from './read.js';
 
 const Row = z.object({

@@ -3,9 +3,9 @@ import { Command } from 'commander';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { table } from '../../../adapters/app/index.js';
-import type { RowFlags } from '../../../adapters/cli/import/row-flags.js';
-import { addRowFlags } from '../../../adapters/cli/import/row-flags.js';
+import { table } from '../../../../adapters/data/app/index.js';
+import type { RowFlags } from '../../../../adapters/tools/cli/import/row-flags.js';
+import { addRowFlags } from '../../../../adapters/tools/cli/import/row-flags.js';
 import { openApp } from './app.js';
 
 const text = z.string();

@@ -1,12 +1,12 @@
 /** An import takes only the lines that have passed exactly the migrations of their table. */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { defineApp, migration, table } from '../../../adapters/app/index.js';
-import { startApp } from '../../../adapters/app/node.js';
-import { AdminClient } from '../../../adapters/cli/app/admin-client.js';
-import { ImportSender } from '../../../adapters/cli/app/import-sender.js';
-import { newFolder } from '../../app/served.js';
-import { freeAddresses } from '../../free-addresses.js';
+import { defineApp, migration, table } from '../../../../adapters/data/app/index.js';
+import { startApp } from '../../../../adapters/data/app/node.js';
+import { AdminClient } from '../../../../adapters/tools/cli/app/admin-client.js';
+import { ImportSender } from '../../../../adapters/tools/cli/app/import-sender.js';
+import { newFolder } from '../../../data/app/served.js';
+import { freeAddresses } from '../../../free-addresses.js';
 import { openApp } from './app.js';
 
 const toCents = migration((euros: number) => euros * 100);

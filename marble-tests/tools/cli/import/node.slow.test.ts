@@ -2,11 +2,11 @@
 import { Readable } from 'node:stream';
 import { expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { recordText, requireRoom } from '../../../adapters/app/admin/record-text.js';
-import { table } from '../../../adapters/app/index.js';
-import { plainValues } from '../../../adapters/app/model/users.js';
-import { AdminClient } from '../../../adapters/cli/app/admin-client.js';
-import { RecordImport } from '../../../adapters/cli/app/import.js';
+import { recordText, requireRoom } from '../../../../adapters/data/app/admin/record-text.js';
+import { table } from '../../../../adapters/data/app/index.js';
+import { plainValues } from '../../../../adapters/data/app/model/users.js';
+import { AdminClient } from '../../../../adapters/tools/cli/app/admin-client.js';
+import { RecordImport } from '../../../../adapters/tools/cli/app/import.js';
 import { openApp } from './app.js';
 
 it("reports the node's refusal of a row before a later fault of the file", async () => {

@@ -1,11 +1,11 @@
 /** Reads a file of plain rows as `import --key id` does, without a node. */
 import { Readable } from 'node:stream';
 import { Command } from 'commander';
-import type { JsonSchema } from '../../../adapters/app/model/json-schema.js';
-import { PlainRows } from '../../../adapters/cli/import/plain-rows.js';
-import { describeLine, firstPosition } from '../../../adapters/cli/import/position.js';
-import { addRowFlags } from '../../../adapters/cli/import/row-flags.js';
-import { errorMessage } from '../../../adapters/errors.js';
+import type { JsonSchema } from '../../../../adapters/data/app/model/json-schema.js';
+import { PlainRows } from '../../../../adapters/tools/cli/import/plain-rows.js';
+import { describeLine, firstPosition } from '../../../../adapters/tools/cli/import/position.js';
+import { addRowFlags } from '../../../../adapters/tools/cli/import/row-flags.js';
+import { errorMessage } from '../../../../adapters/errors.js';
 
 export async function readRows(file: string | Buffer, flags: string, schema: JsonSchema) {
   const command = addRowFlags(new Command().exitOverride().configureOutput({ writeErr() {} }));

@@ -2,10 +2,10 @@
 import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { jsonSchemaOf } from '../../../adapters/app/model/json-schema.js';
-import { PlainRows } from '../../../adapters/cli/import/plain-rows.js';
-import { firstPosition } from '../../../adapters/cli/import/position.js';
-import { errorMessage } from '../../../adapters/errors.js';
+import { jsonSchemaOf } from '../../../../adapters/data/app/model/json-schema.js';
+import { PlainRows } from '../../../../adapters/tools/cli/import/plain-rows.js';
+import { firstPosition } from '../../../../adapters/tools/cli/import/position.js';
+import { errorMessage } from '../../../../adapters/errors.js';
 import { readRows } from './read.js';
 
 const schema = jsonSchemaOf(z.object({ n: z.number(), list: z.array(z.number()) }));

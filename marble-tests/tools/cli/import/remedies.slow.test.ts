@@ -2,9 +2,9 @@
 import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { table } from '../../../adapters/app/index.js';
-import { RecordImport } from '../../../adapters/cli/app/import.js';
-import type { RowFlags } from '../../../adapters/cli/import/row-flags.js';
+import { table } from '../../../../adapters/data/app/index.js';
+import { RecordImport } from '../../../../adapters/tools/cli/app/import.js';
+import type { RowFlags } from '../../../../adapters/tools/cli/import/row-flags.js';
 import { openApp } from './app.js';
 
 const Row = z.object({

@@ -1,7 +1,7 @@
 /** The refusal of a line from before a migration names each way to convert it. */
 import { expect, it } from 'vitest';
-import type { TableSummary } from '../../../adapters/app/admin/reads.js';
-import { requireShape } from '../../../adapters/cli/import/requirements.js';
+import type { TableSummary } from '../../../../adapters/data/app/admin/reads.js';
+import { requireShape } from '../../../../adapters/tools/cli/import/requirements.js';
 
 const table: Partial<TableSummary> = {
   name: 'prices',

@@ -4,18 +4,18 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { defineApp, Refused, table } from '../../../adapters/app/index.js';
-import { startApp } from '../../../adapters/app/node.js';
-import { AdminClient } from '../../../adapters/cli/app/admin-client.js';
-import type { ImportOptions } from '../../../adapters/cli/app/import.js';
-import { RecordImport } from '../../../adapters/cli/app/import.js';
-import { lineOf } from '../../../adapters/cli/app/text.js';
-import { Import } from '../../../adapters/cli/import/keys.js';
-import type { ImportJob } from '../../../adapters/cli/import/run.js';
-import { withStore } from '../../../adapters/cli/store.js';
-import { keyValueNode } from '../../../adapters/key-value/embedded.js';
-import { newFolder } from '../../app/served.js';
-import { freeAddresses } from '../../free-addresses.js';
+import { defineApp, Refused, table } from '../../../../adapters/data/app/index.js';
+import { startApp } from '../../../../adapters/data/app/node.js';
+import { AdminClient } from '../../../../adapters/tools/cli/app/admin-client.js';
+import type { ImportOptions } from '../../../../adapters/tools/cli/app/import.js';
+import { RecordImport } from '../../../../adapters/tools/cli/app/import.js';
+import { lineOf } from '../../../../adapters/tools/cli/app/text.js';
+import { Import } from '../../../../adapters/tools/cli/import/keys.js';
+import type { ImportJob } from '../../../../adapters/tools/cli/import/run.js';
+import { withStore } from '../../../../adapters/tools/cli/keys/store.js';
+import { keyValueNode } from '../../../../adapters/data/key-value/embedded.js';
+import { newFolder } from '../../../data/app/served.js';
+import { freeAddresses } from '../../../free-addresses.js';
 
 const Customer = z.object({
   email: z.email().toLowerCase(),

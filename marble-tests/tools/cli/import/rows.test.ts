@@ -3,8 +3,8 @@ import * as v from 'valibot';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
 import * as mini from 'zod/mini';
-import { jsonSchemaOf } from '../../../adapters/app/model/json-schema.js';
-import type { Schema } from '../../../adapters/app/model/schema.js';
+import { jsonSchemaOf } from '../../../../adapters/data/app/model/json-schema.js';
+import type { Schema } from '../../../../adapters/data/app/model/schema.js';
 import { readRows } from './read.js';
 
 const Row = z.object({

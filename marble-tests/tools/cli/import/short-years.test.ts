@@ -1,7 +1,7 @@
 /** A year of two digits needs `--years-from`, and `--dates` if it may come first. */
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { jsonSchemaOf } from '../../../adapters/app/model/json-schema.js';
+import { jsonSchemaOf } from '../../../../adapters/data/app/model/json-schema.js';
 import { readRows } from './read.js';
 
 const schema = jsonSchemaOf(z.object({ day: z.iso.date(), at: z.date() }).partial());

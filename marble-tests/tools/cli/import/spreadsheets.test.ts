@@ -1,7 +1,7 @@
 /** A spreadsheet imports as it was saved, and an ambiguous column is refused before any row. */
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { jsonSchemaOf } from '../../../adapters/app/model/json-schema.js';
+import { jsonSchemaOf } from '../../../../adapters/data/app/model/json-schema.js';
 import { readRows } from './read.js';
 
 const Row = z.object({

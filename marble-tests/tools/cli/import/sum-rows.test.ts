@@ -1,7 +1,7 @@
 /** A row of sums and a footer are refused, and a record that only resembles one is stored. */
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { jsonSchemaOf } from '../../../adapters/app/model/json-schema.js';
+import { jsonSchemaOf } from '../../../../adapters/data/app/model/json-schema.js';
 import { readRows } from './read.js';
 
 const Row = z.object({ name: z.string(), fee: z.number(), qty: z.number() }).partial();

@@ -3,15 +3,15 @@ import { readFileSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { defineApp, table } from '../../../adapters/app/index.js';
-import { startApp } from '../../../adapters/app/node.js';
-import { AdminClient } from '../../../adapters/cli/app/admin-client.js';
-import { exportRecords } from '../../../adapters/cli/app/export.js';
-import type { ImportOptions } from '../../../adapters/cli/app/import.js';
-import { RecordImport } from '../../../adapters/cli/app/import.js';
-import { liveRecords } from '../../../adapters/cli/app/reader.js';
-import { newFolder } from '../../app/served.js';
-import { freeAddresses } from '../../free-addresses.js';
+import { defineApp, table } from '../../../../adapters/data/app/index.js';
+import { startApp } from '../../../../adapters/data/app/node.js';
+import { AdminClient } from '../../../../adapters/tools/cli/app/admin-client.js';
+import { exportRecords } from '../../../../adapters/tools/cli/app/export.js';
+import type { ImportOptions } from '../../../../adapters/tools/cli/app/import.js';
+import { RecordImport } from '../../../../adapters/tools/cli/app/import.js';
+import { liveRecords } from '../../../../adapters/tools/cli/app/reader.js';
+import { newFolder } from '../../../data/app/served.js';
+import { freeAddresses } from '../../../free-addresses.js';
 
 const cents = table(z.number());
 const { app, command, trigger } = defineApp({

@@ -1,11 +1,14 @@
 /** The list of pending work, and the hold, on snapshots of several pieces. */
 import { expect, it } from 'vitest';
-import { withHold } from '../../../adapters/app/data/work.js';
-import { plainValues } from '../../../adapters/app/model/users.js';
-import { describeWork, pendingWorkIn } from '../../../adapters/cli/restore/pending-work.js';
-import type { Pieces } from '../../../adapters/replica/index.js';
-import { packHead } from '../../../adapters/replica/state/snapshot-head.js';
-import { allKeys, keyOf, scanSnapshot, Store } from '../../../adapters/store/index.js';
+import { withHold } from '../../../../adapters/data/app/data/work.js';
+import { plainValues } from '../../../../adapters/data/app/model/users.js';
+import {
+  describeWork,
+  pendingWorkIn,
+} from '../../../../adapters/tools/cli/restore/pending-work.js';
+import type { Pieces } from '../../../../adapters/node/replica/index.js';
+import { packHead } from '../../../../adapters/node/replica/state/snapshot-head.js';
+import { allKeys, keyOf, scanSnapshot, Store } from '../../../../adapters/data/store/index.js';
 
 function snapshotOf(records: (readonly [string, unknown])[]): Uint8Array[] {
   const store = new Store({ hasTransactions: true });

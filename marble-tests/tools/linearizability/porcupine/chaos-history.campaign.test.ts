@@ -2,11 +2,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
-import type { Operation } from '../../../adapters/testing/linearizability/history.js';
-import { checkLinearizability } from '../../chaos/check-linearizability.js';
-import { HistoryFile } from '../../chaos/history-file.js';
-import { cleanUp, temporaryFolder } from '../../cluster/cluster.js';
-import { seed } from '../../search.js';
+import type { Operation } from '../../../../adapters/tools/testing/linearizability/history.js';
+import { checkLinearizability } from '../../../clusters/chaos/check-linearizability.js';
+import { HistoryFile } from '../../../clusters/chaos/history-file.js';
+import { cleanUp, temporaryFolder } from '../../../clusters/processes/cluster.js';
+import { seed } from '../../../search.js';
 import { sequentialHistory } from '../sequential.js';
 
 afterEach(cleanUp);

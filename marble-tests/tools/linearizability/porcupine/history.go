@@ -25,7 +25,7 @@ func (f *field) UnmarshalJSON(data []byte) error {
 	return json.Unmarshal(data, &f.value.text)
 }
 
-// A line is one operation, as adapters/testing/linearizability/history.ts describes it.
+// A line is one operation, as adapters/tools/testing/linearizability/history.ts describes it.
 type line struct {
 	Client                  any
 	Op, Key, Outcome        string

@@ -2,7 +2,7 @@
 //
 //	go run . [-timeout 5m] FILE...
 //
-// It shares no code with the checker in adapters/testing/linearizability.
+// It shares no code with the checker in adapters/tools/testing/linearizability.
 package main
 
 import (

@@ -1,6 +1,12 @@
 /** Reads one page of a table, in the order of its keys or of an index. */
-import type { BrowseRequest, Cursor, Identity, PageAnswer, Sheet } from '../../../server/index.js';
-import { includesRole } from '../../../server/index.js';
+import type {
+  BrowseRequest,
+  Cursor,
+  Identity,
+  PageAnswer,
+  Sheet,
+} from '../../../../node/server/index.js';
+import { includesRole } from '../../../../node/server/index.js';
 import type { Key, Range, StoredRecord } from '../../../store/index.js';
 import {
   allKeys,
@@ -20,7 +26,7 @@ import { Reader, stepBytes } from '../../data/reader.js';
 import { rowOf } from '../../data/selection.js';
 import { pendingWork } from '../../data/work.js';
 import { AppError, codes } from '../../wire/errors.js';
-import { queueOf } from '../../leader/timer-queue.js';
+import { queueOf } from '../../leader/background/timer-queue.js';
 import { nodeTimes } from '../../wire/time-limits.js';
 import { adminCodes } from '../errors.js';
 import { rangesOf, summariesOf } from '../reads.js';

@@ -1,6 +1,6 @@
 /** Records and timers as rows of short texts. */
-import { stripControlCharsInLines } from '../../../codec/text.js';
-import type { Sheet, SheetRow } from '../../../server/index.js';
+import { stripControlCharsInLines } from '../../../../codec/text.js';
+import type { Sheet, SheetRow } from '../../../../node/server/index.js';
 import type { StoredRecord } from '../../../store/index.js';
 import { valueOf } from '../../../store/index.js';
 import type { AppState } from '../../data/app-state.js';
@@ -11,7 +11,7 @@ import type { Fields } from '../../data/rows.js';
 import { fieldOf, hasFields } from '../../data/rows.js';
 import { rowOf } from '../../data/selection.js';
 import { isHeld } from '../../data/work.js';
-import type { Timer } from '../../leader/context.js';
+import type { Timer } from '../../leader/commands/context.js';
 import { timerTimes } from '../../wire/time-limits.js';
 
 export type Entry = readonly [key: string, stored: StoredRecord];

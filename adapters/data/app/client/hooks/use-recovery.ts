@@ -1,7 +1,7 @@
 import { useEffect, useRef } from 'react';
 import type { Observable } from 'rxjs';
 import { filter, take, tap } from 'rxjs';
-import { shared } from '../../../shared.js';
+import { shared } from '../../../../shared.js';
 import { Refused } from '../../wire/errors.js';
 
 /** An error boundary unmounts the component, so only the refusal still leads to its query. */

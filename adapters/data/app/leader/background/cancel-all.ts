@@ -1,12 +1,12 @@
 /** Removes the timers and tasks of one name, a batch for each call, so that no node stalls. */
-import { keyAfter, keyOf, withPrefix } from '../../store/index.js';
-import { decodeRecord } from '../data/app-state.js';
-import { keyOfText, textOfKey, timersTable } from '../data/layout.js';
-import { procedureOf } from '../model/procedures.js';
-import { AppError, codes } from '../wire/errors.js';
-import type { Timer } from './context.js';
-import { timersOf } from './context.js';
-import type { Draft } from './draft.js';
+import { keyAfter, keyOf, withPrefix } from '../../../store/index.js';
+import { decodeRecord } from '../../data/app-state.js';
+import { keyOfText, textOfKey, timersTable } from '../../data/layout.js';
+import { procedureOf } from '../../model/procedures.js';
+import { AppError, codes } from '../../wire/errors.js';
+import type { Timer } from '../commands/context.js';
+import { timersOf } from '../commands/context.js';
+import type { Draft } from '../draft.js';
 
 export const cancelAllCall = '$cancelAll';
 

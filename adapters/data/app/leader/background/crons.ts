@@ -4,28 +4,28 @@
  */
 import type { Observable } from 'rxjs';
 import { concat, EMPTY, ignoreElements, merge, tap } from 'rxjs';
-import { errorMessage } from '../../errors.js';
-import type { NodeView } from '../../replica/index.js';
-import { onEach } from '../../replica/index.js';
-import { atDeadlines } from '../../store/index.js';
-import { nextFiring } from '../model/calendar.js';
-import { Reader } from '../data/reader.js';
-import type { App, Procedure } from '../model/define.js';
-import { AppError, codes } from '../wire/errors.js';
-import { untilLogged } from './leader.js';
-import type { TransactionPipeline } from './pipeline.js';
-import type { Repetition, Timer } from './context.js';
-import { setCron, setTimer, timersOf } from './context.js';
-import type { Draft } from './draft.js';
+import { errorMessage } from '../../../../errors.js';
+import type { NodeView } from '../../../../node/replica/index.js';
+import { onEach } from '../../../../node/replica/index.js';
+import { atDeadlines } from '../../../store/index.js';
+import { nextFiring } from '../../model/calendar.js';
+import { Reader } from '../../data/reader.js';
+import type { App, Procedure } from '../../model/define.js';
+import { AppError, codes } from '../../wire/errors.js';
+import { untilLogged } from '../leader.js';
+import type { TransactionPipeline } from '../pipeline.js';
+import type { Repetition, Timer } from '../commands/context.js';
+import { setCron, setTimer, timersOf } from '../commands/context.js';
+import type { Draft } from '../draft.js';
 import { isHeldIn } from './hold.js';
 import type { NewId } from './timer-ids.js';
 import { hashOf } from './timer-ids.js';
 import type { Entry } from './timer-queue.js';
 import { failedWorkOf, pageOf, queueOf, timerChanges } from './timer-queue.js';
-import { namesOf, procedureOf } from '../model/procedures.js';
-import type { Failure } from '../run/error-context.js';
-import type { Runtime } from '../run/runtime.js';
-import { cronTimes } from '../wire/time-limits.js';
+import { namesOf, procedureOf } from '../../model/procedures.js';
+import type { Failure } from '../../run/error-context.js';
+import type { Runtime } from '../../run/runtime.js';
+import { cronTimes } from '../../wire/time-limits.js';
 
 /** The keys of other timers begin with a letter. */
 const declared = { prefix: '$cron/' };

@@ -16,15 +16,15 @@ import {
   startWith,
   switchMap,
 } from 'rxjs';
-import type { NodeView } from '../../replica/index.js';
-import { onEach } from '../../replica/index.js';
-import { ownKeys } from '../data/layout.js';
-import { holdNotice } from '../data/notices.js';
-import { isHeld } from '../data/work.js';
-import { plainValues } from '../model/users.js';
-import type { Runtime } from '../run/runtime.js';
-import type { Draft } from './draft.js';
-import { excuseTerm } from './orderly-ends.js';
+import type { NodeView } from '../../../../node/replica/index.js';
+import { onEach } from '../../../../node/replica/index.js';
+import { ownKeys } from '../../data/layout.js';
+import { holdNotice } from '../../data/notices.js';
+import { isHeld } from '../../data/work.js';
+import { plainValues } from '../../model/users.js';
+import type { Runtime } from '../../run/runtime.js';
+import type { Draft } from '../draft.js';
+import { excuseTerm } from '../supervision/orderly-ends.js';
 
 export const holdCall = '$hold';
 export const resumeCall = '$resume';

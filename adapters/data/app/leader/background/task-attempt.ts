@@ -1,18 +1,18 @@
 /** Runs the code of a task once. It is ordinary code of the host, and never stopped by force. */
 import type { ObservableInput, SchedulerLike } from 'rxjs';
 import { EMPTY, ignoreElements, Observable, observeOn, tap, throwError, timeout } from 'rxjs';
-import { cancellable } from '../../clock/cancellable.js';
-import { Slices } from '../../clock/slices.js';
-import { captureContext } from '../../clock/start-context.js';
-import type { Procedure } from '../model/define.js';
-import { Refused } from '../wire/errors.js';
-import { namesOf } from '../model/procedures.js';
-import type { Runtime } from '../run/runtime.js';
-import { parseInput } from '../model/schema.js';
-import type { Ending } from '../run/statistics.js';
-import { runTimes } from '../wire/time-limits.js';
-import { reachable } from '../model/users.js';
-import type { Timer } from './context.js';
+import { cancellable } from '../../../../clock/cancellable.js';
+import { Slices } from '../../../../clock/slices.js';
+import { captureContext } from '../../../../clock/start-context.js';
+import type { Procedure } from '../../model/define.js';
+import { Refused } from '../../wire/errors.js';
+import { namesOf } from '../../model/procedures.js';
+import type { Runtime } from '../../run/runtime.js';
+import { parseInput } from '../../model/schema.js';
+import type { Ending } from '../../run/statistics.js';
+import { runTimes } from '../../wire/time-limits.js';
+import { reachable } from '../../model/users.js';
+import type { Timer } from '../commands/context.js';
 import { optionsOf } from './timer-queue.js';
 
 export type CallAs = (

@@ -22,22 +22,22 @@ import {
   take,
   tap,
 } from 'rxjs';
-import type { NodeView } from '../../replica/index.js';
-import { onEach } from '../../replica/index.js';
-import { atDeadlines, toKey } from '../../store/index.js';
-import { Reader } from '../data/reader.js';
-import { AppError, codes } from '../wire/errors.js';
-import type { Failure } from '../run/error-context.js';
-import type { Runtime } from '../run/runtime.js';
-import { taskTimes } from '../wire/time-limits.js';
-import { plainValues } from '../model/users.js';
-import { untilLogged } from './leader.js';
-import type { TransactionPipeline } from './pipeline.js';
-import type { Timer } from './context.js';
-import { timersOf } from './context.js';
-import type { Draft } from './draft.js';
+import type { NodeView } from '../../../../node/replica/index.js';
+import { onEach } from '../../../../node/replica/index.js';
+import { atDeadlines, toKey } from '../../../store/index.js';
+import { Reader } from '../../data/reader.js';
+import { AppError, codes } from '../../wire/errors.js';
+import type { Failure } from '../../run/error-context.js';
+import type { Runtime } from '../../run/runtime.js';
+import { taskTimes } from '../../wire/time-limits.js';
+import { plainValues } from '../../model/users.js';
+import { untilLogged } from '../leader.js';
+import type { TransactionPipeline } from '../pipeline.js';
+import type { Timer } from '../commands/context.js';
+import { timersOf } from '../commands/context.js';
+import type { Draft } from '../draft.js';
 import { isHeldIn } from './hold.js';
-import { isExcused, lostAttempts, SlowTasks } from './slow-tasks.js';
+import { isExcused, lostAttempts, SlowTasks } from '../supervision/slow-tasks.js';
 import type { CallAs } from './task-attempt.js';
 import { attemptTask, TaskStarter } from './task-attempt.js';
 import type { Lane } from './task-slots.js';

@@ -1,22 +1,22 @@
 /** Reads the timers of a queue in their order, and records their failures. */
 import type { Observable } from 'rxjs';
 import { map } from 'rxjs';
-import { changesUnder } from '../../store/index.js';
-import type { AppState } from '../data/app-state.js';
-import { textOfKey, timersTable } from '../data/layout.js';
-import type { Reader } from '../data/reader.js';
-import type { App, Procedure, TaskOptions } from '../model/define.js';
-import { namesOf, procedureOf } from '../model/procedures.js';
-import { AppError, codes, Refused } from '../wire/errors.js';
-import { RanTooLong } from '../run/run-limit.js';
-import type { Selection } from '../model/table.js';
-import { taskTimes, timerTimes } from '../wire/time-limits.js';
-import { messageWithTrigger } from '../run/blame.js';
-import type { FailedWork, Failure } from '../run/error-context.js';
-import { plainValues } from '../model/users.js';
-import type { Timer } from './context.js';
-import { setTimer, timersOf } from './context.js';
-import type { Draft } from './draft.js';
+import { changesUnder } from '../../../store/index.js';
+import type { AppState } from '../../data/app-state.js';
+import { textOfKey, timersTable } from '../../data/layout.js';
+import type { Reader } from '../../data/reader.js';
+import type { App, Procedure, TaskOptions } from '../../model/define.js';
+import { namesOf, procedureOf } from '../../model/procedures.js';
+import { AppError, codes, Refused } from '../../wire/errors.js';
+import { RanTooLong } from '../../run/run-limit.js';
+import type { Selection } from '../../model/table.js';
+import { taskTimes, timerTimes } from '../../wire/time-limits.js';
+import { messageWithTrigger } from '../../run/blame.js';
+import type { FailedWork, Failure } from '../../run/error-context.js';
+import { plainValues } from '../../model/users.js';
+import type { Timer } from '../commands/context.js';
+import { setTimer, timersOf } from '../commands/context.js';
+import type { Draft } from '../draft.js';
 import { hashOf } from './timer-ids.js';
 
 export type Entry = readonly [key: string, timer: Timer];

@@ -3,10 +3,10 @@
  *
  * The leader answers the first calls of a batch, at least one.
  */
-import { DecodeError, packTemporary, unpack, unpackList } from '../../codec/message-pack.js';
-import { isCount } from '../../replica/index.js';
-import type { Answer } from '../wire/answer.js';
-import { decodeAnswer, encodeAnswer } from '../wire/answer.js';
+import { DecodeError, packTemporary, unpack, unpackList } from '../../../../codec/message-pack.js';
+import { isCount } from '../../../../node/replica/index.js';
+import type { Answer } from '../../wire/answer.js';
+import { decodeAnswer, encodeAnswer } from '../../wire/answer.js';
 
 export interface Call {
   readonly name: string;

@@ -1,21 +1,21 @@
 /** Runs the code of a command, and keeps the timers that it sets. */
-import { isDate } from '../../codec/realms.js';
-import type { Calendar } from '../model/calendar.js';
-import { calendarOf, nextFiring } from '../model/calendar.js';
-import { databaseOf, Table } from '../data/database.js';
-import type { TableLayout } from '../data/layout.js';
-import { timersTable } from '../data/layout.js';
-import type { Reader } from '../data/reader.js';
-import type { App, Procedure, When } from '../model/define.js';
-import { namesOf, procedureOf } from '../model/procedures.js';
-import { AppError, codes } from '../wire/errors.js';
-import { randomId } from '../wire/frames.js';
-import { parse, parseInput, synchronous } from '../model/schema.js';
-import type { TableReader, TableWriter } from '../model/table.js';
-import { cronTimes } from '../wire/time-limits.js';
-import { plainValues } from '../model/users.js';
-import type { Draft } from './draft.js';
-import type { NewId } from './timer-ids.js';
+import { isDate } from '../../../../codec/realms.js';
+import type { Calendar } from '../../model/calendar.js';
+import { calendarOf, nextFiring } from '../../model/calendar.js';
+import { databaseOf, Table } from '../../data/database.js';
+import type { TableLayout } from '../../data/layout.js';
+import { timersTable } from '../../data/layout.js';
+import type { Reader } from '../../data/reader.js';
+import type { App, Procedure, When } from '../../model/define.js';
+import { namesOf, procedureOf } from '../../model/procedures.js';
+import { AppError, codes } from '../../wire/errors.js';
+import { randomId } from '../../wire/frames.js';
+import { parse, parseInput, synchronous } from '../../model/schema.js';
+import type { TableReader, TableWriter } from '../../model/table.js';
+import { cronTimes } from '../../wire/time-limits.js';
+import { plainValues } from '../../model/users.js';
+import type { Draft } from '../draft.js';
+import type { NewId } from '../background/timer-ids.js';
 
 /** A record, at `NAME/KEY`. The transaction that runs its command deletes it. */
 export interface Timer {

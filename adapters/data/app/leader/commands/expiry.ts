@@ -13,15 +13,22 @@ import {
   ignoreElements,
   interval,
 } from 'rxjs';
-import type { NodeView } from '../../replica/index.js';
-import type { Range } from '../../store/index.js';
-import { keyAfter, keyOf, revisionAt, revisionOf, valueOf, withPrefix } from '../../store/index.js';
-import type { AppState } from '../data/app-state.js';
-import { ownKeys } from '../data/layout.js';
-import { commandTimes } from '../wire/time-limits.js';
+import type { NodeView } from '../../../../node/replica/index.js';
+import type { Range } from '../../../store/index.js';
+import {
+  keyAfter,
+  keyOf,
+  revisionAt,
+  revisionOf,
+  valueOf,
+  withPrefix,
+} from '../../../store/index.js';
+import type { AppState } from '../../data/app-state.js';
+import { ownKeys } from '../../data/layout.js';
+import { commandTimes } from '../../wire/time-limits.js';
 import { decodeList, encodeList } from './calls.js';
-import type { TransactionPipeline } from './pipeline.js';
-import type { Draft } from './draft.js';
+import type { TransactionPipeline } from '../pipeline.js';
+import type { Draft } from '../draft.js';
 
 /**
  * In marks. A page repeats a command for half an hour at most, so each of its sendings is outdated

@@ -2,21 +2,21 @@
  * Runs a call once. Its transaction also stores its outcome under its request id, so a repetition
  * gets that instead of a second run (thesis §6.3).
  */
-import { digestOf } from '../../replica/index.js';
-import type { Key } from '../../store/index.js';
-import { revisionOf, valueOf, withPrefix } from '../../store/index.js';
-import type { Answer } from '../wire/answer.js';
-import { decodeAnswer, encodeAnswer, failure } from '../wire/answer.js';
-import type { AppState } from '../data/app-state.js';
-import { keyOfText, ownKeys } from '../data/layout.js';
-import { AppError, codes } from '../wire/errors.js';
-import { cancelCall } from '../wire/frames.js';
-import type { UserLimits } from '../model/users.js';
-import { limitError } from '../model/users.js';
+import { digestOf } from '../../../../node/replica/index.js';
+import type { Key } from '../../../store/index.js';
+import { revisionOf, valueOf, withPrefix } from '../../../store/index.js';
+import type { Answer } from '../../wire/answer.js';
+import { decodeAnswer, encodeAnswer, failure } from '../../wire/answer.js';
+import type { AppState } from '../../data/app-state.js';
+import { keyOfText, ownKeys } from '../../data/layout.js';
+import { AppError, codes } from '../../wire/errors.js';
+import { cancelCall } from '../../wire/frames.js';
+import type { UserLimits } from '../../model/users.js';
+import { limitError } from '../../model/users.js';
 import type { Call } from './calls.js';
 import { decodeList, disconnectCall, encodeList, maxCalls } from './calls.js';
-import type { Draft } from './draft.js';
-import { storeIsFull } from './draft.js';
+import type { Draft } from '../draft.js';
+import { storeIsFull } from '../draft.js';
 
 const lengthPerId = 512;
 const shortOutcomeLength = 256;

@@ -4,7 +4,7 @@
  */
 import type { Observable } from 'rxjs';
 import { BehaviorSubject, first } from 'rxjs';
-import type { TableLayout } from '../data/layout.js';
+import type { TableLayout } from '../../data/layout.js';
 
 export class FirstBatches {
   private readonly tables = new Set<TableLayout>();

@@ -2,25 +2,25 @@
  * Migrates the next records of a table. Each batch stores its progress in its own transaction, so
  * each record is migrated once. A batch that fails stores only its failure.
  */
-import type { TimeSlice } from '../../clock/slices.js';
-import { digestOf } from '../../replica/index.js';
-import { keyOf, revisionOf, toBytes, withPrefix } from '../../store/index.js';
-import type { MigrationFailure, MigrationProgress, MigrationTally } from '../data/indexes.js';
-import type { TableLayout } from '../data/layout.js';
-import { keyOfText, ownKeys, textOfKey } from '../data/layout.js';
-import type { Reader } from '../data/reader.js';
-import { sumOfEffects } from '../data/trigger-effects.js';
-import { AppError, codes, isUnavailable } from '../wire/errors.js';
+import type { TimeSlice } from '../../../../clock/slices.js';
+import { digestOf } from '../../../../node/replica/index.js';
+import { keyOf, revisionOf, toBytes, withPrefix } from '../../../store/index.js';
+import type { MigrationFailure, MigrationProgress, MigrationTally } from '../../data/indexes.js';
+import type { TableLayout } from '../../data/layout.js';
+import { keyOfText, ownKeys, textOfKey } from '../../data/layout.js';
+import type { Reader } from '../../data/reader.js';
+import { sumOfEffects } from '../../data/trigger-effects.js';
+import { AppError, codes, isUnavailable } from '../../wire/errors.js';
 import { openPlaceOf, progressIn, storeProgress } from './migration-progress.js';
 import { NeedsTriggerMode, RecordMigration } from './migration-record.js';
 import { repairAdvice } from './migration-repair.js';
-import { RanTooLong } from '../run/run-limit.js';
-import { rulesOf } from '../model/migration.js';
-import type { Migration } from '../model/table.js';
-import { messageWithTrigger, triggerOf } from '../run/blame.js';
-import type { Draft } from './draft.js';
-import { hasEndedInOrder } from './orderly-ends.js';
-import type { TransactionPipeline } from './pipeline.js';
+import { RanTooLong } from '../../run/run-limit.js';
+import { rulesOf } from '../../model/migration.js';
+import type { Migration } from '../../model/table.js';
+import { messageWithTrigger, triggerOf } from '../../run/blame.js';
+import type { Draft } from '../draft.js';
+import { hasEndedInOrder } from '../supervision/orderly-ends.js';
+import type { TransactionPipeline } from '../pipeline.js';
 
 /** A batch also ends by its size and time. */
 export const recordsPerBatch = 250;

@@ -1,12 +1,12 @@
 /** Reads, stores and describes how far the migrations of a table are. */
-import type { AppState } from '../data/app-state.js';
-import { decodeRecord } from '../data/app-state.js';
-import type { MigrationCounts, MigrationProgress } from '../data/indexes.js';
-import type { TableLayout } from '../data/layout.js';
-import { keyOfText, ownKeys } from '../data/layout.js';
-import { describeEffects } from '../data/trigger-effects.js';
-import type { Draft } from './draft.js';
-import { plainValues } from '../model/users.js';
+import type { AppState } from '../../data/app-state.js';
+import { decodeRecord } from '../../data/app-state.js';
+import type { MigrationCounts, MigrationProgress } from '../../data/indexes.js';
+import type { TableLayout } from '../../data/layout.js';
+import { keyOfText, ownKeys } from '../../data/layout.js';
+import { describeEffects } from '../../data/trigger-effects.js';
+import type { Draft } from '../draft.js';
+import { plainValues } from '../../model/users.js';
 
 /** Includes the writes that are not applied yet. */
 export function progressIn(draft: Draft, { name }: TableLayout): MigrationProgress {

@@ -1,18 +1,18 @@
 /** Migrates one record. The leader, a rehearsal and the check of a correction share this code. */
-import { decodeRecord } from '../data/app-state.js';
-import { Table } from '../data/database.js';
-import type { MigrationCounts } from '../data/indexes.js';
-import type { TableLayout } from '../data/layout.js';
-import { keyOfText } from '../data/layout.js';
-import type { TriggerEffect } from '../data/trigger-effects.js';
-import type { MigrationRules } from '../model/migration.js';
-import { rulesOf, triggerModeAdvice } from '../model/migration.js';
-import { synchronous } from '../model/schema.js';
-import type { Migration } from '../model/table.js';
-import type { Draft } from './draft.js';
-import { haveSameValue } from './draft.js';
+import { decodeRecord } from '../../data/app-state.js';
+import { Table } from '../../data/database.js';
+import type { MigrationCounts } from '../../data/indexes.js';
+import type { TableLayout } from '../../data/layout.js';
+import { keyOfText } from '../../data/layout.js';
+import type { TriggerEffect } from '../../data/trigger-effects.js';
+import type { MigrationRules } from '../../model/migration.js';
+import { rulesOf, triggerModeAdvice } from '../../model/migration.js';
+import { synchronous } from '../../model/schema.js';
+import type { Migration } from '../../model/table.js';
+import type { Draft } from '../draft.js';
+import { haveSameValue } from '../draft.js';
 import { finalRecord, tryLaterMigrations } from './migration-result.js';
-import { withTriggerMode } from './trigger-modes.js';
+import { withTriggerMode } from '../triggers/trigger-modes.js';
 
 export interface Migrated {
   readonly result: keyof MigrationCounts;

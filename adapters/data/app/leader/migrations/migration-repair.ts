@@ -2,11 +2,11 @@
  * Lets an operator correct the record at which a migration fails. The correction replaces the input
  * of that migration, so it passes this one and all later ones once, like any other record.
  */
-import { Table } from '../data/database.js';
-import type { TableLayout } from '../data/layout.js';
-import { AppError, codes } from '../wire/errors.js';
-import type { Draft } from './draft.js';
-import { messageWithTrigger } from '../run/blame.js';
+import { Table } from '../../data/database.js';
+import type { TableLayout } from '../../data/layout.js';
+import { AppError, codes } from '../../wire/errors.js';
+import type { Draft } from '../draft.js';
+import { messageWithTrigger } from '../../run/blame.js';
 import { openPlaceOf, progressIn, storeProgress } from './migration-progress.js';
 import { RecordMigration, uncheckedLayout } from './migration-record.js';
 

@@ -1,11 +1,11 @@
 /** Applies the schema to the result of a table's migrations, without losing new fields. */
-import type { TableLayout } from '../data/layout.js';
-import { copyOf, countPaths, withDefaults } from '../data/rows.js';
-import { requireStableOutput } from '../data/second-parse.js';
-import { InvalidRecord, mayHaveMore } from '../data/unknown-fields.js';
-import { rulesOf } from '../model/migration.js';
-import { parse, synchronous } from '../model/schema.js';
-import type { Migration } from '../model/table.js';
+import type { TableLayout } from '../../data/layout.js';
+import { copyOf, countPaths, withDefaults } from '../../data/rows.js';
+import { requireStableOutput } from '../../data/second-parse.js';
+import { InvalidRecord, mayHaveMore } from '../../data/unknown-fields.js';
+import { rulesOf } from '../../model/migration.js';
+import { parse, synchronous } from '../../model/schema.js';
+import type { Migration } from '../../model/table.js';
 
 class DropsNewField extends InvalidRecord {}
 

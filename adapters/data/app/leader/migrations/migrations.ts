@@ -14,20 +14,20 @@ import {
   tap,
   timer,
 } from 'rxjs';
-import { TimeSlice } from '../../clock/slices.js';
-import type { NodeView } from '../../replica/index.js';
-import { atDeadlines } from '../../store/index.js';
-import type { MigrationFailure, MigrationProgress } from '../data/indexes.js';
-import type { TableLayout } from '../data/layout.js';
-import { unreadinessOf } from '../data/notices.js';
+import { TimeSlice } from '../../../../clock/slices.js';
+import type { NodeView } from '../../../../node/replica/index.js';
+import { atDeadlines } from '../../../store/index.js';
+import type { MigrationFailure, MigrationProgress } from '../../data/indexes.js';
+import type { TableLayout } from '../../data/layout.js';
+import { unreadinessOf } from '../../data/notices.js';
 import { describeTally, progressIn, storeProgress } from './migration-progress.js';
-import type { Runtime } from '../run/runtime.js';
-import { migrationTimes, nodeTimes, patienceTimes } from '../wire/time-limits.js';
-import type { Patience } from './announcements.js';
-import type { Draft } from './draft.js';
+import type { Runtime } from '../../run/runtime.js';
+import { migrationTimes, nodeTimes, patienceTimes } from '../../wire/time-limits.js';
+import type { Patience } from '../supervision/announcements.js';
+import type { Draft } from '../draft.js';
 import type { StepResult, Waits } from './migration-batch.js';
 import { lostLeaders, MigrationStep, recordsPerBatch } from './migration-batch.js';
-import type { TransactionPipeline } from './pipeline.js';
+import type { TransactionPipeline } from '../pipeline.js';
 
 /** In a full store, a pause also ends when this part of the budget has become free. */
 const freedShare = 0.01;

@@ -6,14 +6,14 @@
  */
 import type { Observable } from 'rxjs';
 import { distinctUntilChanged, map, merge, startWith, switchMap, timer } from 'rxjs';
-import { uniqueNodes } from '../../../lib/cluster-config.js';
-import type { NodeView, Rank } from '../../replica/index.js';
-import { revisionAt, revisionOf } from '../../store/index.js';
-import type { AppState } from '../data/app-state.js';
-import type { TableLayout } from '../data/layout.js';
-import { ownKeys } from '../data/layout.js';
-import { undecidedNotices } from '../data/trigger-status.js';
-import { migrationTimes } from '../wire/time-limits.js';
+import { uniqueNodes } from '../../../../../lib/cluster-config.js';
+import type { NodeView, Rank } from '../../../../node/replica/index.js';
+import { revisionAt, revisionOf } from '../../../store/index.js';
+import type { AppState } from '../../data/app-state.js';
+import type { TableLayout } from '../../data/layout.js';
+import { ownKeys } from '../../data/layout.js';
+import { undecidedNotices } from '../../data/trigger-status.js';
+import { migrationTimes } from '../../wire/time-limits.js';
 import { codeOf, lostLeaders } from './migration-batch.js';
 
 export function rankByProgram(state: AppState, node: NodeView): Observable<Rank> {

@@ -4,13 +4,13 @@
  */
 import type { Observable } from 'rxjs';
 import { concatWith, defer, finalize, NEVER, shareReplay, switchMap } from 'rxjs';
-import type { Key } from '../../store/index.js';
-import { decodeRecord } from '../data/app-state.js';
-import { ownKeys } from '../data/layout.js';
-import type { Runtime } from '../run/runtime.js';
-import { nodeTimes, patienceTimes } from '../wire/time-limits.js';
-import { plainValues } from '../model/users.js';
-import type { Commit, Leader } from './leader.js';
+import type { Key } from '../../../store/index.js';
+import { decodeRecord } from '../../data/app-state.js';
+import { ownKeys } from '../../data/layout.js';
+import type { Runtime } from '../../run/runtime.js';
+import { nodeTimes, patienceTimes } from '../../wire/time-limits.js';
+import { plainValues } from '../../model/users.js';
+import type { Commit, Leader } from '../leader.js';
 
 /** `long` covers `maxRunMs`. It also delays a failover that much if the leader freezes. */
 export type Patience = 'short' | 'long';

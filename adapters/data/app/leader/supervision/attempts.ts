@@ -9,15 +9,15 @@
  */
 import { combineLatest, finalize } from 'rxjs';
 import type { Subscription } from 'rxjs';
-import type { Receiver } from '../../clock/virtual-time.js';
-import type { Key } from '../../store/index.js';
-import { decodeRecord } from '../data/app-state.js';
-import { keyOfText, ownKeys } from '../data/layout.js';
-import { nodeTimes, runTimes } from '../wire/time-limits.js';
-import { plainValues } from '../model/users.js';
+import type { Receiver } from '../../../../clock/virtual-time.js';
+import type { Key } from '../../../store/index.js';
+import { decodeRecord } from '../../data/app-state.js';
+import { keyOfText, ownKeys } from '../../data/layout.js';
+import { nodeTimes, runTimes } from '../../wire/time-limits.js';
+import { plainValues } from '../../model/users.js';
 import type { Announcements } from './announcements.js';
-import type { Draft } from './draft.js';
-import type { Commit, Leader } from './leader.js';
+import type { Draft } from '../draft.js';
+import type { Commit, Leader } from '../leader.js';
 import { hasEndedInOrder } from './orderly-ends.js';
 
 /** One run of the app's code. */

@@ -1,13 +1,13 @@
 /** Runs the app's code on the leader within its time limit, and notes which names are slow. */
-import type { Reader } from '../data/reader.js';
-import { AppError, codes } from '../wire/errors.js';
-import type { RanTooLong } from '../run/run-limit.js';
-import type { Runtime } from '../run/runtime.js';
-import { endingOf } from '../run/runtime.js';
-import type { Ending } from '../run/statistics.js';
-import { runTimes } from '../wire/time-limits.js';
+import type { Reader } from '../../data/reader.js';
+import { AppError, codes } from '../../wire/errors.js';
+import type { RanTooLong } from '../../run/run-limit.js';
+import type { Runtime } from '../../run/runtime.js';
+import { endingOf } from '../../run/runtime.js';
+import type { Ending } from '../../run/statistics.js';
+import { runTimes } from '../../wire/time-limits.js';
 import type { AttemptRounds, Work } from './attempts.js';
-import type { Leader } from './leader.js';
+import type { Leader } from '../leader.js';
 
 const maxLostAttempts = 2;
 /** A name is no longer slow after this many quick runs in a row. */

@@ -4,16 +4,16 @@
  */
 import type { Observable } from 'rxjs';
 import { catchError, defer, EMPTY, ignoreElements, merge, takeUntil, timer } from 'rxjs';
-import type { NodeView } from '../../replica/index.js';
-import { onEach } from '../../replica/index.js';
-import { decodeRecord } from '../data/app-state.js';
-import { ownKeys } from '../data/layout.js';
-import type { Reader } from '../data/reader.js';
-import { nodeTimes } from '../wire/time-limits.js';
-import { plainValues } from '../model/users.js';
-import type { Draft } from './draft.js';
-import type { Commit } from './leader.js';
-import { untilLogged } from './leader.js';
+import type { NodeView } from '../../../../node/replica/index.js';
+import { onEach } from '../../../../node/replica/index.js';
+import { decodeRecord } from '../../data/app-state.js';
+import { ownKeys } from '../../data/layout.js';
+import type { Reader } from '../../data/reader.js';
+import { nodeTimes } from '../../wire/time-limits.js';
+import { plainValues } from '../../model/users.js';
+import type { Draft } from '../draft.js';
+import type { Commit } from '../leader.js';
+import { untilLogged } from '../leader.js';
 
 /** A task may wait for its timeout through several deploys. */
 const maxTerms = 64;

@@ -1,13 +1,13 @@
 /** Notes which tasks block their leader, so that their next attempts are announced. */
 import type { MonoTypeOperatorFunction, SchedulerLike } from 'rxjs';
 import { interval, Observable } from 'rxjs';
-import type { Reader } from '../data/reader.js';
-import type { Runtime } from '../run/runtime.js';
-import { taskTimes } from '../wire/time-limits.js';
-import type { Timer } from './context.js';
-import type { Draft } from './draft.js';
+import type { Reader } from '../../data/reader.js';
+import type { Runtime } from '../../run/runtime.js';
+import { taskTimes } from '../../wire/time-limits.js';
+import type { Timer } from '../commands/context.js';
+import type { Draft } from '../draft.js';
 import { hasEndedInOrder } from './orderly-ends.js';
-import { pageOf, queueOf } from './timer-queue.js';
+import { pageOf, queueOf } from '../background/timer-queue.js';
 
 /** A name is announced until it has run this often without blocking. */
 const quickRuns = 20;

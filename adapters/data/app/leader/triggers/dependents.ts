@@ -6,12 +6,12 @@
  *     delete the membership, run its trigger
  *     delete the user, put the membership back, run the user's trigger, remove the membership
  */
-import type { Key } from '../../store/index.js';
-import { decodeRecord } from '../data/app-state.js';
-import { Table } from '../data/database.js';
-import type { TableLayout } from '../data/layout.js';
-import { fieldOf, isSameRow } from '../data/rows.js';
-import type { Draft } from './draft.js';
+import type { Key } from '../../../store/index.js';
+import { decodeRecord } from '../../data/app-state.js';
+import { Table } from '../../data/database.js';
+import type { TableLayout } from '../../data/layout.js';
+import { fieldOf, isSameRow } from '../../data/rows.js';
+import type { Draft } from '../draft.js';
 
 export interface Dependent {
   readonly table: string;

@@ -1,15 +1,15 @@
 /** Keeps a trigger from reading another default than it has seen. See data/seen-defaults.ts. */
-import type { Key, StoredRecord } from '../../store/index.js';
-import { valueOf } from '../../store/index.js';
-import type { IndexLayout, TableLayout } from '../data/layout.js';
-import { guardMissingFields } from '../data/missing-fields.js';
-import type { ReadGuard } from '../data/reader.js';
-import { fieldOf, hasFields, isSameRow } from '../data/rows.js';
-import type { Comparison, SeenFields } from '../data/seen-defaults.js';
-import type { StoredTrigger, TriggerId } from '../data/triggers.js';
-import { findTrigger } from '../data/triggers.js';
-import { plainValues } from '../model/users.js';
-import type { Draft } from './draft.js';
+import type { Key, StoredRecord } from '../../../store/index.js';
+import { valueOf } from '../../../store/index.js';
+import type { IndexLayout, TableLayout } from '../../data/layout.js';
+import { guardMissingFields } from '../../data/missing-fields.js';
+import type { ReadGuard } from '../../data/reader.js';
+import { fieldOf, hasFields, isSameRow } from '../../data/rows.js';
+import type { Comparison, SeenFields } from '../../data/seen-defaults.js';
+import type { StoredTrigger, TriggerId } from '../../data/triggers.js';
+import { findTrigger } from '../../data/triggers.js';
+import { plainValues } from '../../model/users.js';
+import type { Draft } from '../draft.js';
 import { changeTrigger, triggersIn } from './trigger-entries.js';
 import { miss } from './trigger-refusals.js';
 

@@ -1,12 +1,12 @@
 /** The leader begins its triggers, and runs their passes. */
 import type { Observable } from 'rxjs';
 import { defer, filter, merge, startWith, switchMap, take, timer } from 'rxjs';
-import { uniqueNodes } from '../../../lib/cluster-config.js';
-import type { NodeView } from '../../replica/index.js';
-import { atDeadlines } from '../../store/index.js';
-import type { TransactionPipeline } from './pipeline.js';
-import type { Runtime } from '../run/runtime.js';
-import { triggerTimes } from '../wire/time-limits.js';
+import { uniqueNodes } from '../../../../../lib/cluster-config.js';
+import type { NodeView } from '../../../../node/replica/index.js';
+import { atDeadlines } from '../../../store/index.js';
+import type { TransactionPipeline } from '../pipeline.js';
+import type { Runtime } from '../../run/runtime.js';
+import { triggerTimes } from '../../wire/time-limits.js';
 import { Pass } from './trigger-pass.js';
 
 /** Subscribe for each term of this leader. */

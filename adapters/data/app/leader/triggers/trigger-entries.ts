@@ -1,12 +1,12 @@
 /** The leader's writes to the entries at `$triggers`. See data/triggers.ts. */
-import type { Key, StoredRecord } from '../../store/index.js';
-import { withPrefix } from '../../store/index.js';
-import { ownKeys } from '../data/layout.js';
-import { AppError, codes } from '../wire/errors.js';
-import type { Draft } from './draft.js';
-import { plainValues } from '../model/users.js';
-import type { StoredTrigger, TriggerId } from '../data/triggers.js';
-import { cursorKey, decodeCursor, decodeTriggers, findTrigger } from '../data/triggers.js';
+import type { Key, StoredRecord } from '../../../store/index.js';
+import { withPrefix } from '../../../store/index.js';
+import { ownKeys } from '../../data/layout.js';
+import { AppError, codes } from '../../wire/errors.js';
+import type { Draft } from '../draft.js';
+import { plainValues } from '../../model/users.js';
+import type { StoredTrigger, TriggerId } from '../../data/triggers.js';
+import { cursorKey, decodeCursor, decodeTriggers, findTrigger } from '../../data/triggers.js';
 
 export const dismissCall = '$dismiss';
 

@@ -1,11 +1,11 @@
 /** Runs one write of an import or a migration in its `TriggerMode`, and notes what triggers do. */
-import type { Key } from '../../store/index.js';
-import { isIndexKey } from '../data/layout.js';
-import type { TriggerEffect } from '../data/trigger-effects.js';
-import type { TriggerMode } from '../model/migration.js';
-import { namesOf } from '../model/procedures.js';
-import type { Scheduling } from './context.js';
-import type { Draft } from './draft.js';
+import type { Key } from '../../../store/index.js';
+import { isIndexKey } from '../../data/layout.js';
+import type { TriggerEffect } from '../../data/trigger-effects.js';
+import type { TriggerMode } from '../../model/migration.js';
+import { namesOf } from '../../model/procedures.js';
+import type { Scheduling } from '../commands/context.js';
+import type { Draft } from '../draft.js';
 
 export interface TriggerScope {
   readonly mode: TriggerMode;

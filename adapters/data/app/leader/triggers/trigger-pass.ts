@@ -4,27 +4,27 @@
  */
 import type { Observable } from 'rxjs';
 import { switchMap, timer } from 'rxjs';
-import { TimeSlice } from '../../clock/slices.js';
-import { errorMessage } from '../../errors.js';
-import type { NodeView } from '../../replica/index.js';
-import type { Key } from '../../store/index.js';
-import { atDeadlines, keyAfter, keyOf, valueOf, withPrefix } from '../../store/index.js';
-import type { TableLayout } from '../data/layout.js';
-import { textOfKey } from '../data/layout.js';
-import { decodeRow } from '../data/rows.js';
-import { AppError, codes, isUnavailable } from '../wire/errors.js';
-import type { Work } from './attempts.js';
-import type { Draft } from './draft.js';
-import type { TransactionPipeline } from './pipeline.js';
-import type { Runtime } from '../run/runtime.js';
-import { triggerTimes } from '../wire/time-limits.js';
-import { plainValues } from '../model/users.js';
-import { blame, triggerOf } from '../run/blame.js';
-import type { DeclaredTrigger } from '../model/trigger.js';
+import { TimeSlice } from '../../../../clock/slices.js';
+import { errorMessage } from '../../../../errors.js';
+import type { NodeView } from '../../../../node/replica/index.js';
+import type { Key } from '../../../store/index.js';
+import { atDeadlines, keyAfter, keyOf, valueOf, withPrefix } from '../../../store/index.js';
+import type { TableLayout } from '../../data/layout.js';
+import { textOfKey } from '../../data/layout.js';
+import { decodeRow } from '../../data/rows.js';
+import { AppError, codes, isUnavailable } from '../../wire/errors.js';
+import type { Work } from '../supervision/attempts.js';
+import type { Draft } from '../draft.js';
+import type { TransactionPipeline } from '../pipeline.js';
+import type { Runtime } from '../../run/runtime.js';
+import { triggerTimes } from '../../wire/time-limits.js';
+import { plainValues } from '../../model/users.js';
+import { blame, triggerOf } from '../../run/blame.js';
+import type { DeclaredTrigger } from '../../model/trigger.js';
 import { changeTrigger, triggersIn } from './trigger-entries.js';
 import { guardRow, unstoredFields } from './trigger-defaults.js';
-import type { Cursor } from '../data/triggers.js';
-import { cursorKey, decodeCursor, findTrigger } from '../data/triggers.js';
+import type { Cursor } from '../../data/triggers.js';
+import { cursorKey, decodeCursor, findTrigger } from '../../data/triggers.js';
 
 /** A batch also ends by its size and time. */
 const recordsPerBatch = 250;

@@ -14,23 +14,23 @@
  * results wrong.
  */
 import type { TimestampProvider } from 'rxjs';
-import type { Key } from '../../store/index.js';
-import { keyAfter, valueOf } from '../../store/index.js';
-import { databaseOf } from '../data/database.js';
-import type { TableLayout } from '../data/layout.js';
-import { textOfKey } from '../data/layout.js';
-import { copyOf, decodeRow, isSameRow } from '../data/rows.js';
-import { codes } from '../wire/errors.js';
-import { schedulingOf } from './context.js';
+import type { Key } from '../../../store/index.js';
+import { keyAfter, valueOf } from '../../../store/index.js';
+import { databaseOf } from '../../data/database.js';
+import type { TableLayout } from '../../data/layout.js';
+import { textOfKey } from '../../data/layout.js';
+import { copyOf, decodeRow, isSameRow } from '../../data/rows.js';
+import { codes } from '../../wire/errors.js';
+import { schedulingOf } from '../commands/context.js';
 import type { Deletion } from './dependents.js';
 import { withDependents } from './dependents.js';
-import type { Draft } from './draft.js';
-import type { Runtime } from '../run/runtime.js';
-import { endingOf } from '../run/runtime.js';
-import { rulesOf } from '../model/migration.js';
-import { synchronous } from '../model/schema.js';
-import { blame } from '../run/blame.js';
-import type { DeclaredTrigger, TriggerChange } from '../model/trigger.js';
+import type { Draft } from '../draft.js';
+import type { Runtime } from '../../run/runtime.js';
+import { endingOf } from '../../run/runtime.js';
+import { rulesOf } from '../../model/migration.js';
+import { synchronous } from '../../model/schema.js';
+import { blame } from '../../run/blame.js';
+import type { DeclaredTrigger, TriggerChange } from '../../model/trigger.js';
 import { isLeftToPass, triggersIn } from './trigger-entries.js';
 import { notedScheduling, noteWrites } from './trigger-modes.js';
 import {
@@ -40,8 +40,8 @@ import {
   storesDisputedField,
 } from './trigger-defaults.js';
 import { missInAbsence, missInMigration, requireBegun } from './trigger-refusals.js';
-import type { StoredTrigger } from '../data/triggers.js';
-import { cursorKey, findTrigger } from '../data/triggers.js';
+import type { StoredTrigger } from '../../data/triggers.js';
+import { cursorKey, findTrigger } from '../../data/triggers.js';
 
 /** The triggers of a command's own write have the depth 1. */
 const maxDepth = 32;

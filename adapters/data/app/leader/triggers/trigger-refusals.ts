@@ -1,9 +1,9 @@
 /** Refuses the writes that would make the results of a trigger wrong. */
-import { absentAdvice } from '../data/trigger-status.js';
-import type { StoredTrigger } from '../data/triggers.js';
-import { findTrigger, undecidedText } from '../data/triggers.js';
-import { codes } from '../wire/errors.js';
-import type { Draft } from './draft.js';
+import { absentAdvice } from '../../data/trigger-status.js';
+import type { StoredTrigger } from '../../data/triggers.js';
+import { findTrigger, undecidedText } from '../../data/triggers.js';
+import { codes } from '../../wire/errors.js';
+import type { Draft } from '../draft.js';
 import { changeTrigger, triggersIn } from './trigger-entries.js';
 
 /** Throws an AppError if a new trigger of the table has not said whether it gets a pass. */

@@ -18,7 +18,7 @@ export default defineConfig({
   base: './',
   plugins: [embed],
   build: {
-    outDir: '../../../../dist/adapters/server/dashboard/page',
+    outDir: '../../../../../dist/adapters/node/server/dashboard/page',
     emptyOutDir: true,
     target: 'es2024',
     modulePreload: false,
