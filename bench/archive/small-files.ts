@@ -8,11 +8,11 @@ import type { LogIndex } from '../../lib/position.js';
 import { baseName, groupName } from '../../adapters/data/archive/files.js';
 import { readingMachine } from '../../adapters/data/archive/private-state.js';
 import { packRange } from '../../adapters/data/archive/range-file.js';
-import { logFormats } from '../../adapters/node/replica/index.js';
+import { logFormats } from '../../adapters/node/replica/internal.js';
 import { packBatch } from '../../adapters/node/replica/requests/command-log.js';
 import { ReplicatedState } from '../../adapters/node/replica/state/replicated-state.js';
 import { backupHead, framed } from '../../adapters/node/server/backup.js';
-import { createStore, encodeTransaction, toKey } from '../../adapters/data/store/index.js';
+import { createStore, encodeTransaction, toKey } from '../../adapters/data/store/internal.js';
 
 export interface Layout {
   /** The log entries. Each has a file of its own, and sets the key `k` to its index. */

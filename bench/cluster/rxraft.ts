@@ -3,7 +3,7 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { nodeProtocol } from '../../adapters/node/replica/protocol.js';
-import { connect } from '../../adapters/node/rpc/node-connection.js';
+import { connect } from '../../adapters/node/server/node-connection.js';
 import type { RaftContender } from './contender.js';
 import { runLoad } from './load.js';
 import type { NodeProcess } from './node-process.js';

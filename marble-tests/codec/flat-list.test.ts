@@ -1,6 +1,6 @@
 /** `packList` gives the bytes of `pack`, so logs and frames keep their format. */
 import { expect, it } from 'vitest';
-import { packList, packListApart } from '../../adapters/codec/flat-list.js';
+import { packList, packListApart } from '../../adapters/node/rpc/flat-list.js';
 import { pack } from '../../adapters/codec/message-pack.js';
 
 const edges = [0, 1, 15, 16, 63, 64, 127, 128, 255, 256, 65_535, 65_536];

@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import { List, OrderedMap, OrderedSet, Range } from 'immutable';
 import { expect, it } from 'vitest';
 import { encodePieces, PiecesDecoder } from '../../adapters/codec/pieces.js';
-import { StateDigest } from '../../adapters/codec/state-digest.js';
+import { StateDigest } from '../../adapters/node/replica/state/state-digest.js';
 
 function digestOf(...states: unknown[]): number {
   const digest = new StateDigest();

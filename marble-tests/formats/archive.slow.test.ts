@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
-import { withPast } from '../../adapters/data/archive/index.js';
+import { withPast } from '../../adapters/data/archive/internal.js';
 import { writeNewCluster } from '../../adapters/node/server/new-cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import type { Data } from './records.js';

@@ -10,7 +10,7 @@ import {
 import { dirname, join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { nodeProtocol } from '../../adapters/node/replica/protocol.js';
-import { connect } from '../../adapters/node/rpc/node-connection.js';
+import { connect } from '../../adapters/node/server/node-connection.js';
 import { receiveBackup, withBackup } from '../../adapters/node/server/backup.js';
 import { writeNewCluster } from '../../adapters/node/server/new-cluster.js';
 import { freeAddresses } from '../free-addresses.js';

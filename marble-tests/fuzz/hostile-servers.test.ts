@@ -21,7 +21,7 @@ import { DecodeError } from '../../adapters/codec/values.js';
 import type { WebSocketClass } from '../../adapters/node/rpc/connection.js';
 import { withCluster } from '../../adapters/tools/cli/shell/client-commands.js';
 import { askStore } from '../../adapters/data/key-value/ask.js';
-import { nodeDialer } from '../../adapters/node/rpc/node-connection.js';
+import { nodeDialer } from '../../adapters/node/server/node-connection.js';
 import { watchThroughReconnects } from '../../adapters/data/key-value/watch-client.js';
 import { adminOutcome } from '../../adapters/tools/cli/cluster/cluster-commands.js';
 import type { KeyRequest } from '../../adapters/tools/cli/keys/key-commands.js';

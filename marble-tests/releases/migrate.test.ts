@@ -20,7 +20,7 @@ import type { Replica } from '../../adapters/node/reducer/options.js';
 import type { VersionedReducer } from '../../adapters/node/reducer/state/versions.js';
 import { withStoppedNode } from '../../adapters/node/server/new-cluster.js';
 import { replica } from '../../adapters/node/reducer/replica.js';
-import { setDataAside } from '../../adapters/node/server/resync.js';
+import { setDataAside } from '../../adapters/tools/cli/restore/resync.js';
 import { diskStore } from '../../adapters/storage/disk/disk-store.js';
 import { indexedDbStore } from '../../adapters/storage/indexed-db-store.js';
 import type { Store } from '../../adapters/storage/store.js';

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { nodeProtocol } from '../../adapters/node/replica/protocol.js';
-import { connect } from '../../adapters/node/rpc/node-connection.js';
+import { connect } from '../../adapters/node/server/node-connection.js';
 import { temporaryFolder, untilReady } from '../clusters/processes/cluster.js';
 import type { Nodes } from '../clusters/processes/nodes.js';
 import { expectTriggerTotal, untilTriggerRuns } from './pages.js';

@@ -3,7 +3,7 @@ import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { from, lastValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { setDataAside } from '../../adapters/node/server/resync.js';
+import { setDataAside } from '../../adapters/tools/cli/restore/resync.js';
 import type { HardState } from '../../lib/index.js';
 import type { Open } from '../clusters/compose/parts.js';
 import { composable } from '../clusters/compose/parts.js';

@@ -1,6 +1,6 @@
 /** Recordings that are too long for a page. */
 import { expect, it } from 'vitest';
-import { RecordedFiles } from '../../adapters/trace/excerpt.js';
+import { RecordedFiles } from '../../adapters/tools/lab/excerpt.js';
 import { Recorder } from '../../adapters/trace/recorder.js';
 import { replay } from '../../adapters/trace/replay.js';
 

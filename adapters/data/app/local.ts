@@ -2,8 +2,8 @@
 import type { Observable } from 'rxjs';
 import { defer, delayWhen, dematerialize, first, materialize, of, raceWith } from 'rxjs';
 import { observablePromise } from '../../clock/virtual-time.js';
-import type { Machine, NodeHandle, StartedNode } from '../../node/replica/index.js';
-import { handleOf } from '../../node/replica/index.js';
+import type { Machine, NodeHandle, StartedNode } from '../../node/replica/internal.js';
+import { handleOf } from '../../node/replica/internal.js';
 import type { Api } from './client/api.js';
 import { apiOf } from './client/api.js';
 import { readTables } from './data/read.js';

@@ -34,9 +34,9 @@ import {
 } from 'rxjs';
 import { CommandFailed } from '../../errors.js';
 import { describeWrite, keyQueries, storeStatus } from '../key-value/reads.js';
-import type { Machine, NodeView, Service } from '../../node/replica/index.js';
-import { onEach, plainService } from '../../node/replica/index.js';
-import { stateOf } from '../store/index.js';
+import type { Machine, NodeView, Service } from '../../node/replica/internal.js';
+import { onEach, plainService } from '../../node/replica/internal.js';
+import { stateOf } from '../store/internal.js';
 import type { Edit } from './admin/edits.js';
 import { editCall, importCall, runEdits } from './admin/edits.js';
 import type { Import } from './admin/import-part.js';

@@ -7,10 +7,10 @@ import {
   refuseForeignOptions,
   refuseKeys,
   storeSettingsOf,
-} from '../key-value/index.js';
-import type { StoreNodeOptions } from '../key-value/index.js';
-import type { HostOptions, Identity } from '../../node/server/index.js';
-import { hostOptionsOf } from '../../node/server/index.js';
+} from '../key-value/internal.js';
+import type { StoreNodeOptions } from '../key-value/internal.js';
+import type { HostOptions, Identity } from '../../node/server/internal.js';
+import { hostOptionsOf } from '../../node/server/internal.js';
 import type { Audit } from './admin/admin.js';
 import { Admin } from './admin/admin.js';
 import { answerApp } from './admin/dashboard/answers.js';
@@ -30,9 +30,9 @@ import { runtimeOf } from './run/runtime.js';
 import { watchdogOf } from './run/watchdog.js';
 
 export { ConfigError } from '../../../lib/config.js';
-export { ListenError, StoreError } from '../../node/server/index.js';
-export type { ArchiveOptions } from '../key-value/index.js';
-export type { ReplicaStatus } from '../../node/replica/index.js';
+export { ListenError, StoreError } from '../../node/server/internal.js';
+export type { ArchiveOptions } from '../key-value/internal.js';
+export type { ReplicaStatus } from '../../node/replica/internal.js';
 export type { AttachOptions } from './live/attach.js';
 export type { CallOptions } from './live/call-options.js';
 export type { Api } from './client/api.js';

@@ -6,7 +6,7 @@
 import { join } from 'node:path';
 import { lastIndex, positionedEntries } from '../../../lib/entries.js';
 import type { LogIndex } from '../../../lib/position.js';
-import type { CommittedLog } from '../../node/replica/index.js';
+import type { CommittedLog } from '../../node/replica/internal.js';
 import type { Group, Listing, RangeFile } from './files.js';
 import { folderName, listGroup, listNode } from './files.js';
 import { isSameEntry } from './forks.js';

@@ -1,7 +1,7 @@
 /** All changes between two moments. */
 import { noop } from 'rxjs';
-import type { Change, Key, Store } from '../store/index.js';
-import { revisionAt } from '../store/index.js';
+import type { Change, Key, Store } from '../store/internal.js';
+import { revisionAt } from '../store/internal.js';
 import { holeAfter } from './holes.js';
 import type { Moment, Point } from './moment.js';
 import { describeMoment, describePoint, firstWriteAfter } from './moment.js';

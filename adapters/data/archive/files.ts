@@ -12,7 +12,7 @@ import { mkdir, open, readdir, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { LogIndex } from '../../../lib/position.js';
 import { crc32 } from '../../codec/checksum.js';
-import type { Pieces } from '../../node/replica/index.js';
+import type { Pieces } from '../../node/replica/internal.js';
 import { fileMode, syncFolder, writeWhole } from '../../storage/disk/folder.js';
 import { folderMode, hasCode, renameFile } from '../../storage/disk/system.js';
 import type { Base, EntryRange, Span } from './source.js';

@@ -1,5 +1,5 @@
 /** Moments of the past, and the revision that a time stands for. */
-import { revisionAt } from '../store/index.js';
+import { revisionAt } from '../store/internal.js';
 import { RangeCursor, rangesFrom } from './ranges.js';
 import type { EntryRange, KeptLog, Source, Span } from './source.js';
 import { ArchiveError } from './source.js';

@@ -1,8 +1,8 @@
 /** The data of one past moment. */
 import { noop } from 'rxjs';
 import type { LogPosition } from '../../../lib/position.js';
-import type { Store } from '../store/index.js';
-import { areKeysOfApp, revisionAt } from '../store/index.js';
+import type { Store } from '../store/internal.js';
+import { areKeysOfApp, revisionAt } from '../store/internal.js';
 import { holeAfter } from './holes.js';
 import { describeCoverage, indexOf, reachFrom, stretchesOf } from './stretches.js';
 import type { Moment, Point } from './moment.js';

@@ -5,17 +5,17 @@ import { join } from 'node:path';
 import { noop } from 'rxjs';
 import { DecodeError } from '../../codec/values.js';
 import { errorMessage } from '../../errors.js';
-import type { Machine } from '../../node/replica/index.js';
-import { logFormats, plainService } from '../../node/replica/index.js';
+import type { Machine } from '../../node/replica/internal.js';
+import { logFormats, plainService } from '../../node/replica/internal.js';
 import { hasSqlite, sqliteFile } from '../../storage/disk/sqlite-file.js';
-import type { OpenPageFile, Store } from '../store/index.js';
+import type { OpenPageFile, Store } from '../store/internal.js';
 import {
   createStore,
   decodeTransaction,
   isTransaction,
   isWriteOfApp,
   stateOf,
-} from '../store/index.js';
+} from '../store/internal.js';
 import { ArchiveError } from './source.js';
 
 /** Keeps the records in a temporary file where Node has SQLite, and otherwise in memory. */

@@ -1,7 +1,7 @@
 /** The items of a log entry, with their revisions and times. A moment lies between two of them. */
 import type { LogItem } from '../../node/replica/requests/command-log.js';
 import { unpackBatch } from '../../node/replica/requests/command-log.js';
-import { encodeTransaction, isTransaction, revisionAt, timeOf } from '../store/index.js';
+import { encodeTransaction, isTransaction, revisionAt, timeOf } from '../store/internal.js';
 import type { Entry } from './source.js';
 
 export interface Step {

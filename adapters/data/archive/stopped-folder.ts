@@ -16,7 +16,7 @@ import { holderOf } from '../../storage/disk/folder-lock.js';
 import type { SnapshotFile } from '../../storage/disk/log-blocks.js';
 import type { LogContent } from '../../storage/disk/log-content.js';
 import { ownerOf, recoverLog } from '../../storage/disk/log-recovery.js';
-import { lengthsOnly, streamEntries } from '../../storage/disk/log-stream.js';
+import { lengthsOnly, streamEntries } from '../../node/server/log-stream.js';
 import { SnapshotFiles, snapshotPath } from '../../storage/disk/snapshot-files.js';
 import { replaceNode } from '../../storage/records.js';
 import { StoreError } from '../../storage/store.js';

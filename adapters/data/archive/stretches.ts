@@ -1,6 +1,6 @@
 /** Which moments a source has, as far as the names of its files tell. */
 import type { LogIndex } from '../../../lib/position.js';
-import { positionAfter, revisionAt } from '../store/index.js';
+import { positionAfter, revisionAt } from '../store/internal.js';
 import { describePoint } from './moment.js';
 import { RangeCursor } from './ranges.js';
 import type { Base, EntryRange, Source } from './source.js';

@@ -4,9 +4,9 @@
  */
 import { noop } from 'rxjs';
 import type { LogIndex } from '../../../lib/position.js';
-import { Pace } from '../../node/replica/index.js';
-import type { Store } from '../store/index.js';
-import { revisionAt } from '../store/index.js';
+import { Pace } from '../../node/replica/internal.js';
+import type { Store } from '../store/internal.js';
+import { revisionAt } from '../store/internal.js';
 import { holeAfter, HoleError, holesBetween, startOf } from './holes.js';
 import type { Point } from './moment.js';
 import { describePoint } from './moment.js';

@@ -1,7 +1,7 @@
 /** All versions of one key. */
 import { noop } from 'rxjs';
-import type { Key } from '../store/index.js';
-import { areKeysOfApp, revisionOf, valueOf } from '../store/index.js';
+import type { Key } from '../store/internal.js';
+import { areKeysOfApp, revisionOf, valueOf } from '../store/internal.js';
 import { HoleError } from './holes.js';
 import type { Point } from './moment.js';
 import { openSource } from './open-source.js';

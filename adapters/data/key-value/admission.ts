@@ -3,7 +3,7 @@ import type { Receiver } from '../../clock/virtual-time.js';
 import { CommandFailed } from '../../errors.js';
 import { fits, fullError, smallestNode } from '../../state-machine/memory/budget.js';
 import { PendingRequest } from '../../state-machine/pending.js';
-import type { Command, Store, Transaction } from '../store/index.js';
+import type { Command, Store, Transaction } from '../store/internal.js';
 import {
   bytesPerKey,
   decodeCommand,
@@ -15,7 +15,7 @@ import {
   setTime,
   toKey,
   isWriteOfApp,
-} from '../store/index.js';
+} from '../store/internal.js';
 
 export class StoreAdmission {
   /**

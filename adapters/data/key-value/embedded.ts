@@ -1,8 +1,8 @@
 /** A node of the key-value store in your own process. */
 import { handleOf } from '../../node/replica/handle.js';
 import { hostOptionsOf } from '../../node/server/program-options.js';
-import { createStore } from '../store/index.js';
-import { hostStore, storeSettingsOf } from './host.js';
+import { createStore } from '../store/internal.js';
+import { hostStore, storeSettingsOf } from './server/host.js';
 import type { KeyValueNode } from './local.js';
 import { localTransport } from './local.js';
 import { keyValueMachine } from './machine.js';

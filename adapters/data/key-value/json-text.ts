@@ -1,5 +1,5 @@
 /** Reads JSON as editors and shells save it, for HTTP and the command line. */
-import { limits } from '../store/index.js';
+import { limits } from '../store/internal.js';
 import { TooLarge } from './input.js';
 
 /** Has room for the largest transaction, even if JSON escapes each byte. */

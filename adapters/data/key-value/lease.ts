@@ -15,7 +15,7 @@ import {
 } from 'rxjs';
 import { LeaseEnded } from '../../errors.js';
 import { randomInteger } from '../../node/replica/requests/command-log.js';
-import type { Operation } from '../store/index.js';
+import type { Operation } from '../store/internal.js';
 import type { Lease } from './typed-transactions.js';
 
 const retryMs = 100;

@@ -26,7 +26,7 @@ import type { NodeHandle } from '../../node/replica/handle.js';
 import type { NodeAnswer, NodeRequest } from '../../node/replica/protocol.js';
 import type { ReplicaNode } from '../../node/replica/replica-node.js';
 import { failureError } from '../../node/rpc/protocol.js';
-import type { Records, Store } from '../store/index.js';
+import type { Records, Store } from '../store/internal.js';
 import { purposeOf, upgradeCheck } from './ask.js';
 import type { KeyValueStore } from './client-types.js';
 import type { Transport } from './methods.js';

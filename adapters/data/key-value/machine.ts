@@ -1,12 +1,12 @@
 /** The key-value store as a machine: clients write its keys directly. */
 import { noop } from 'rxjs';
-import { Slices } from '../../clock/slices.js';
+import { Slices } from '../store/slices.js';
 import type { Machine, Service } from '../../node/replica/machine.js';
 import { plainService } from '../../node/replica/machine.js';
 import type { NodeView } from '../../node/replica/node-view.js';
 import type { LogItem } from '../../node/replica/requests/command-log.js';
 import { holdWrites } from '../../node/replica/requests/held-writes.js';
-import type { Store, Transaction } from '../store/index.js';
+import type { Store, Transaction } from '../store/internal.js';
 import {
   decodeTransaction,
   encodeTransaction,
@@ -21,7 +21,7 @@ import {
   areKeysOfApp,
   isCommandOfApp,
   isWriteOfApp,
-} from '../store/index.js';
+} from '../store/internal.js';
 import { StoreAdmission } from './admission.js';
 import { describeWrite, keyQueries, storeStatus } from './reads.js';
 

@@ -16,8 +16,8 @@ import type {
   Operation,
   OperationResult,
   TransactionAnswer,
-} from '../store/index.js';
-import { isReadOnly } from '../store/index.js';
+} from '../store/internal.js';
+import { isReadOnly } from '../store/internal.js';
 import type { GetOptions, KeyValueStore, Pair, WatchEvent } from './client-types.js';
 import type { Warn } from './input.js';
 import { bytesOf, isStale, optionsOf, refuse, ttlOf, warnOnce } from './input.js';

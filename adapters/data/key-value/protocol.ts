@@ -8,7 +8,7 @@ import type { RequestId } from '../../node/replica/requests/command-log.js';
 import type { NodeAnswer, NodeRequest } from '../../node/replica/protocol.js';
 import type { Failure } from '../../node/rpc/protocol.js';
 import { isFailure } from '../../node/rpc/protocol.js';
-import type { Command, KeyChange, Transaction, TransactionAnswer } from '../store/index.js';
+import type { Command, KeyChange, Transaction, TransactionAnswer } from '../store/internal.js';
 import {
   answerOf,
   changesOf,
@@ -23,7 +23,7 @@ import {
   validateCommand,
   validateKey,
   validateTransaction,
-} from '../store/index.js';
+} from '../store/internal.js';
 
 /** Watches one key, or all that begin with it. */
 export interface WatchRequest {

@@ -1,14 +1,14 @@
 /** Lets clients read and watch the keys of a store, whichever machine writes them. */
 import type { MachineStatus, Queries } from '../../node/replica/machine.js';
 import { textOrBase64 } from '../../codec/text.js';
-import type { Store } from '../store/index.js';
+import type { Store } from '../store/internal.js';
 import {
   decodeCommand,
   decodeTransaction,
   encodeAnswer,
   isTransaction,
   toBytes,
-} from '../store/index.js';
+} from '../store/internal.js';
 import { decodeWatch, encodeValue, encodeWatchAnswer } from './protocol.js';
 import { scanKeys } from './scan.js';
 import { watchedRange, watchKeys } from './watch.js';

@@ -4,7 +4,7 @@ import type { NodeRequest } from '../../node/replica/protocol.js';
 import type { Identity } from '../../node/rpc/identity.js';
 import type { AuditLabels } from '../../node/server/security/audit.js';
 import { printable, printableWord } from '../../codec/text.js';
-import type { Check, Key, Operation, Range } from '../store/index.js';
+import type { Check, Key, Operation, Range } from '../store/internal.js';
 import {
   allKeys,
   onlyKey,
@@ -13,7 +13,7 @@ import {
   toBytes,
   toKey,
   withPrefix,
-} from '../store/index.js';
+} from '../store/internal.js';
 import type { Request } from './protocol.js';
 import { toStoreAnswer, toStoreRequest } from './protocol.js';
 import { watchedRange } from './watch.js';

@@ -4,8 +4,8 @@ import type { LogIndex } from '../../../lib/position.js';
 import { currentScheduler } from '../../clock/turn-scheduler.js';
 import type { ChangeEncoding, ChangeSource } from '../../node/replica/requests/changes.js';
 import { streamChanges } from '../../node/replica/requests/changes.js';
-import type { Range, Store, StoredEntry, StoredRecord, TransactionAnswer } from '../store/index.js';
-import { FrozenRange, keyBytesOf, revisionAt, revisionOf, valueOf } from '../store/index.js';
+import type { Range, Store, StoredEntry, StoredRecord, TransactionAnswer } from '../store/internal.js';
+import { FrozenRange, keyBytesOf, revisionAt, revisionOf, valueOf } from '../store/internal.js';
 import { maxKeptBytes } from './watch.js';
 
 type ScanPage = Extract<TransactionAnswer, { readonly type: 'committed' }>;

@@ -9,7 +9,7 @@ import type {
   Range,
   StoredEntry,
   Transaction,
-} from '../store/index.js';
+} from '../store/internal.js';
 import {
   allKeys,
   intersect,
@@ -18,7 +18,7 @@ import {
   toKey,
   validateLength,
   withPrefix,
-} from '../store/index.js';
+} from '../store/internal.js';
 import {
   bytesOf,
   isStale,

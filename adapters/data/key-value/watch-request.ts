@@ -1,7 +1,7 @@
 /** What a user asks to watch, and which parts of the answers belong to it. */
 import { isCount } from '../../node/replica/requests/command-log.js';
-import type { KeyChange } from '../store/index.js';
-import { allKeys, contains, positionAfter, toKey } from '../store/index.js';
+import type { KeyChange } from '../store/internal.js';
+import { allKeys, contains, positionAfter, toKey } from '../store/internal.js';
 import type { Watched, WatchOptions } from './client-types.js';
 import type { Warn } from './input.js';
 import { optionsOf, refuse, requireBounds } from './input.js';

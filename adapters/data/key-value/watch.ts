@@ -5,7 +5,7 @@ import { currentScheduler } from '../../clock/turn-scheduler.js';
 import type { ChangeEncoding, ChangeSource } from '../../node/replica/requests/changes.js';
 import { streamChanges } from '../../node/replica/requests/changes.js';
 import type { CommandBatch, RecentCommands } from '../../node/replica/recent-commands.js';
-import type { KeyChange, Range, Records } from '../store/index.js';
+import type { KeyChange, Range, Records } from '../store/internal.js';
 import {
   decodeCommit,
   FrozenRange,
@@ -14,7 +14,7 @@ import {
   toKey,
   valueOf,
   withPrefix,
-} from '../store/index.js';
+} from '../store/internal.js';
 import type { WatchAnswer, WatchRequest } from './protocol.js';
 
 /** The limit of a `Backlog`. It is low, because each client has its own. */

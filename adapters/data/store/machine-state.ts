@@ -1,6 +1,6 @@
 /** A store as the replicated state of a machine. */
-import type { Machine } from '../../node/replica/index.js';
-import { trustedReplay } from '../../node/replica/index.js';
+import type { Machine } from '../../node/replica/internal.js';
+import { trustedReplay } from '../../node/replica/internal.js';
 import type { Store } from './store.js';
 
 type State = Pick<

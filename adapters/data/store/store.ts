@@ -19,7 +19,7 @@ import type {
   Pause,
   Pieces,
   StateFile,
-} from '../../node/replica/index.js';
+} from '../../node/replica/internal.js';
 import {
   budgetNotice,
   FileFault,
@@ -28,7 +28,7 @@ import {
   plainFormat,
   remedyFor,
   smallestNode,
-} from '../../node/replica/index.js';
+} from '../../node/replica/internal.js';
 import type { CommandPosition } from '../../state-machine/options.js';
 import type { Command, Result } from './commands.js';
 import { decodeCommand, results } from './commands.js';

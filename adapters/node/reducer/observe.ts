@@ -18,7 +18,7 @@ import { currentScheduler } from '../../clock/turn-scheduler.js';
 import type { LogIndex } from '../../../lib/position.js';
 import { freeze } from '../../codec/freeze.js';
 import { findImmutable } from '../../codec/immutable.js';
-import { StateDigest } from '../../codec/state-digest.js';
+import { StateDigest } from '../replica/state/state-digest.js';
 import { errorMessage, ReducerVersionError } from '../../errors.js';
 import type { WebSocketClass } from '../rpc/connection.js';
 import { webDialer } from '../rpc/connection.js';

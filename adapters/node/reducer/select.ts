@@ -18,7 +18,7 @@ import {
   Subject,
   switchMap,
 } from 'rxjs';
-import { diffKeys } from '../../codec/changed-keys.js';
+import { diffKeys } from './changed-keys.js';
 
 /** A key of a map, an index of a list, or the name of a property. */
 export type KeyOf<T> = T extends { get(key: infer Key): unknown }

@@ -3,7 +3,7 @@
  * nothing is null in its batch.
  */
 import type { LogIndex, LogPosition, Term } from '../../../lib/position.js';
-import { packListApart } from '../../codec/flat-list.js';
+import { packListApart } from '../rpc/flat-list.js';
 import { pack, unpackList } from '../../codec/message-pack.js';
 
 export interface CommandBatch {

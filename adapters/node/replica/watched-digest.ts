@@ -2,7 +2,7 @@
 import { Subscription } from 'rxjs';
 import type { LogIndex } from '../../../lib/position.js';
 import { currentScheduler } from '../../clock/turn-scheduler.js';
-import { StateDigest } from '../../codec/state-digest.js';
+import { StateDigest } from './state/state-digest.js';
 import type { ChangeSource } from './requests/changes.js';
 
 export interface DigestAt {

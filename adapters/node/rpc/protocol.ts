@@ -14,7 +14,7 @@
  * and format. The name of the WebSocket subprotocol is the version.
  */
 import type { NodeId } from '../../../lib/position.js';
-import { packList } from '../../codec/flat-list.js';
+import { packList } from './flat-list.js';
 import { DecodeError, unpackList } from '../../codec/message-pack.js';
 import { errorMessage, StateFull } from '../../errors.js';
 import type { RequestError } from '../../state-machine/state-machine.js';

@@ -3,7 +3,7 @@ import { errorMessage } from '../../errors.js';
 import type { DialTls } from '../../network/websocket/options.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
-import { connect } from '../rpc/node-connection.js';
+import { connect } from './node-connection.js';
 import type { Failure } from '../rpc/protocol.js';
 
 /** Asks one node for its status. Never rejects. With `cluster`, nodes of other clusters refuse. */

@@ -18,7 +18,7 @@ import type { Pieces } from '../replica/machine.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
 import type { Connection } from '../rpc/connection.js';
-import { connect, distantConnectMs } from '../rpc/node-connection.js';
+import { connect, distantConnectMs } from './node-connection.js';
 import type { Failure } from '../rpc/protocol.js';
 import { isFailure } from '../rpc/protocol.js';
 import type { Write } from './output-file.js';

@@ -31,7 +31,7 @@ import type { Batch } from '../replica/operators/unloading.js';
 import { placeholderOf } from '../replica/operators/unloading.js';
 import type { OnAnswer } from '../rpc/forwarding.js';
 import type { Identity } from '../rpc/identity.js';
-import { peerConnectTimeoutMs } from '../rpc/node-connection.js';
+import { peerConnectTimeoutMs } from './node-connection.js';
 import type { Failure } from '../rpc/protocol.js';
 import type { DiskStore, SnapshotFile } from '../../storage/disk/disk-store.js';
 import { diskStore, StoreError } from '../../storage/disk/disk-store.js';

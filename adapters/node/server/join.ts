@@ -2,7 +2,7 @@
 import type { Observable } from 'rxjs';
 import { defer, filter, firstValueFrom, map, merge, repeat, take } from 'rxjs';
 import type { DialTls } from '../../network/websocket/options.js';
-import { peerConnectTimeoutMs } from '../rpc/node-connection.js';
+import { peerConnectTimeoutMs } from './node-connection.js';
 import { ownerOf } from '../../storage/disk/disk-store.js';
 import { askStatus } from './ask-node.js';
 import { plannedRecovery } from './recovery.js';

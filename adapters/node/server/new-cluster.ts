@@ -27,7 +27,7 @@ import {
   storeFile,
   syncFolder,
 } from '../../storage/disk/folder.js';
-import { lengthsOnly, streamEntries } from '../../storage/disk/log-stream.js';
+import { lengthsOnly, streamEntries } from './log-stream.js';
 import { recoverLog } from '../../storage/disk/log-recovery.js';
 import { SnapshotFiles } from '../../storage/disk/snapshot-files.js';
 import { StoreError } from '../../storage/store.js';

@@ -10,7 +10,7 @@ import {
   isAccessFault,
   nodeTimeouts,
   peerConnectTimeoutMs,
-} from '../rpc/node-connection.js';
+} from './node-connection.js';
 import type { Failure } from '../rpc/protocol.js';
 import { askNode, askStatus } from './ask-node.js';
 import { Survey } from './monitoring/survey.js';

@@ -5,7 +5,7 @@ import { Command, CommanderError } from 'commander';
 import { stripControlCharsInLines, wrapped } from '../../codec/text.js';
 import { errorMessage, OutcomeUnknown } from '../../errors.js';
 import { preferLocalApp } from './app/find-app.js';
-import { UsageError } from './keys/input.js';
+import { UsageError } from './shell/input.js';
 import { acceptLists, refuseRepeats } from './shell/lists.js';
 import { flushAndExit, exitCodes, reportPartialWrites } from './shell/output.js';
 import { keepOwnerOfData } from './shell/sudo.js';

@@ -10,7 +10,7 @@ import type { Transport } from '../../data/key-value/methods.js';
 import { storeMethods } from '../../data/key-value/methods.js';
 import type { KeyValueCodecs } from '../../data/key-value/typed-transactions.js';
 import { handleOf } from '../../node/replica/handle.js';
-import { Store } from '../../data/store/index.js';
+import { Store } from '../../data/store/internal.js';
 import type { Member, MemoryClusterOptions } from './memory-cluster.js';
 import { MemoryCluster } from './memory-cluster.js';
 

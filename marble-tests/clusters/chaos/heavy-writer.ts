@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
-import { connect } from '../../../adapters/node/rpc/node-connection.js';
+import { connect } from '../../../adapters/node/server/node-connection.js';
 import type { NodeConnection } from '../processes/load.js';
 import { askOn, put } from '../processes/load.js';
 import { Random } from '../../../adapters/tools/testing/simulation/faults.js';

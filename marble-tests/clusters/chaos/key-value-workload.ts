@@ -2,7 +2,7 @@
 import { askOn, get } from '../processes/load.js';
 import { program, until } from '../processes/cluster.js';
 import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
-import { connect } from '../../../adapters/node/rpc/node-connection.js';
+import { connect } from '../../../adapters/node/server/node-connection.js';
 import type { NodeStatus } from '../../../adapters/node/replica/protocol.js';
 import { Random } from '../../../adapters/tools/testing/simulation/faults.js';
 import { now } from './clock.js';

@@ -1,7 +1,7 @@
 /** Adds and removes nodes during all other faults. */
 import type { NodeRequest } from '../../../adapters/node/replica/protocol.js';
 import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
-import { connect } from '../../../adapters/node/rpc/node-connection.js';
+import { connect } from '../../../adapters/node/server/node-connection.js';
 import type { Answer } from '../../node/rpc/answers.js';
 import type { Fault, FaultContext } from './fault.js';
 import type { ChaosCluster } from './chaos-cluster.js';

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
-import { connect } from '../../../adapters/node/rpc/node-connection.js';
+import { connect } from '../../../adapters/node/server/node-connection.js';
 import { askOn, get } from '../processes/load.js';
 import { until } from '../processes/cluster.js';
 import type { Operation } from '../../../adapters/tools/testing/linearizability/history.js';

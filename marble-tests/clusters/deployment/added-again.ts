@@ -1,6 +1,6 @@
 /** A second cluster, of the key-value server: only its nodes stop when they are removed. */
 import { NEVER } from 'rxjs';
-import { runNode } from '../../../adapters/data/key-value/node.js';
+import { runNode } from '../../../adapters/data/key-value/server/node.js';
 import type { NodeRequest } from '../../../adapters/node/replica/protocol.js';
 import { askNode } from '../../../adapters/node/server/ask-node.js';
 import type { Cluster } from './cluster.js';

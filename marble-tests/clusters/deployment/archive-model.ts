@@ -12,7 +12,7 @@ import {
   isTransaction,
   revisionAt,
   timeOf,
-} from '../../../adapters/data/store/index.js';
+} from '../../../adapters/data/store/internal.js';
 import { allKeys } from '../../../adapters/data/store/keys.js';
 import { keyOf, revisionOf, valueOf } from '../../../adapters/data/store/record.js';
 import { Store } from '../../../adapters/data/store/store.js';

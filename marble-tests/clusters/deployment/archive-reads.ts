@@ -1,11 +1,11 @@
 /** Reads an archive in each way, and compares the results with the model. */
 import assert from 'node:assert/strict';
-import type { Moment, Version } from '../../../adapters/data/archive/index.js';
-import { readVersions, withPast } from '../../../adapters/data/archive/index.js';
+import type { Moment, Version } from '../../../adapters/data/archive/internal.js';
+import { readVersions, withPast } from '../../../adapters/data/archive/internal.js';
 import { isDamage, Replay } from '../../../adapters/data/archive/replay.js';
 import type * as lazy from '../../../adapters/data/archive/source.js';
 import { firstRevision } from '../../../adapters/data/store/engine/keyspace.js';
-import { revisionAt } from '../../../adapters/data/store/index.js';
+import { revisionAt } from '../../../adapters/data/store/internal.js';
 import { Store } from '../../../adapters/data/store/store.js';
 import type { PastModel } from './archive-model.js';
 import { contentOf, digestOf } from './archive-model.js';

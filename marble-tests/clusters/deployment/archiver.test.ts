@@ -1,8 +1,8 @@
 /** The archive of a whole node, in virtual time and with scripted faults. */
 import { noop } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import type { Moment } from '../../../adapters/data/archive/index.js';
-import { verifySource, withPast } from '../../../adapters/data/archive/index.js';
+import type { Moment } from '../../../adapters/data/archive/internal.js';
+import { verifySource, withPast } from '../../../adapters/data/archive/internal.js';
 import { openSource } from '../../../adapters/data/archive/open-source.js';
 import { dayMs } from '../../../adapters/data/archive/options.js';
 import type { KeyValueNode } from '../../../adapters/data/key-value/embedded.js';

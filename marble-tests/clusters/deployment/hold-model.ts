@@ -2,7 +2,7 @@
 import { decodeRecord } from '../../../adapters/data/app/data/app-state.js';
 import { ownKeys, timersTable } from '../../../adapters/data/app/data/layout.js';
 import type { Timer } from '../../../adapters/data/app/leader/commands/context.js';
-import { keyOf, revisionOf, withPrefix } from '../../../adapters/data/store/index.js';
+import { keyOf, revisionOf, withPrefix } from '../../../adapters/data/store/internal.js';
 import type { Store } from '../../../adapters/data/store/store.js';
 import type { Cluster } from './cluster.js';
 import type { Process } from './system.js';

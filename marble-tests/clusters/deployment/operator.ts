@@ -8,7 +8,7 @@ import type { MembershipChange } from '../../../adapters/node/replica/protocol.j
 // The commands load these on demand, which must not draw random numbers of a run.
 import '../../../adapters/tools/cli/restore/restore.js';
 import '../../../adapters/node/server/recovery.js';
-import '../../../adapters/node/server/resync.js';
+import '../../../adapters/tools/cli/restore/resync.js';
 import type { Cluster, Member } from './cluster.js';
 import { folderPath } from './files.js';
 import { Process } from './system.js';

@@ -7,7 +7,7 @@ import {
   keyOf as keyOfRecord,
   revisionOf,
   withPrefix,
-} from '../../../adapters/data/store/index.js';
+} from '../../../adapters/data/store/internal.js';
 import type { Store } from '../../../adapters/data/store/store.js';
 import { Ledger } from './app-ledger.js';
 import type { Order, Total } from './shop-program.js';

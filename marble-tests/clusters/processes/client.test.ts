@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
-import { connect } from '../../../adapters/node/rpc/node-connection.js';
+import { connect } from '../../../adapters/node/server/node-connection.js';
 import { maxKeyBytes, maxValueBytes } from '../../../adapters/data/store/commands.js';
 import type { ProcessResult } from './cluster.js';
 import { cleanUp, Cluster, program, Run, temporaryFolder } from './cluster.js';

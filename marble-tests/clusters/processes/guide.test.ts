@@ -5,7 +5,7 @@ import { filter, firstValueFrom, type Observable } from 'rxjs';
 import { afterAll, expect, it } from 'vitest';
 import { makeCertificates } from '../../../adapters/tools/cli/cluster/certs-command.js';
 import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
-import { connect } from '../../../adapters/node/rpc/node-connection.js';
+import { connect } from '../../../adapters/node/server/node-connection.js';
 import { replica } from '../../../adapters/node/reducer/replica.js';
 import { freeAddresses } from '../../free-addresses.js';
 import { Snippets } from '../../snippets.js';

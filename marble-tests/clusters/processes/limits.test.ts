@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
-import { connect } from '../../../adapters/node/rpc/node-connection.js';
+import { connect } from '../../../adapters/node/server/node-connection.js';
 import { cleanUp, freePorts, Run, temporaryFolder } from './cluster.js';
 import { askOn, put } from './load.js';
 

@@ -5,7 +5,7 @@ import { toNodeRequest, toStoreAnswer } from '../../../adapters/data/key-value/p
 import type { NodeAnswer, NodeRequest } from '../../../adapters/node/replica/protocol.js';
 import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
 import type { Connection } from '../../../adapters/node/rpc/connection.js';
-import { connect } from '../../../adapters/node/rpc/node-connection.js';
+import { connect } from '../../../adapters/node/server/node-connection.js';
 import type { Condition } from '../../../adapters/data/store/commands.js';
 import { until } from './cluster.js';
 

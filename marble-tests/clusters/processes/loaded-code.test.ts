@@ -33,7 +33,7 @@ const ofNode = [
   'adapters/node/server/monitoring/metrics.ts',
   'adapters/storage/disk/disk-store.ts',
   'adapters/network/websocket/websocket-network.ts',
-  'adapters/data/key-value/host.ts',
+  'adapters/data/key-value/server/host.ts',
   'adapters/data/app/run/runtime.ts',
 ];
 

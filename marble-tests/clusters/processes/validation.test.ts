@@ -6,7 +6,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import type { Page } from '../../../adapters/data/key-value/client.js';
 import { keyValueClient } from '../../../adapters/data/key-value/client.js';
-import { answerPage } from '../../../adapters/data/key-value/dashboard.js';
+import { answerPage } from '../../../adapters/data/key-value/server/dashboard.js';
 import { keyValueNode } from '../../../adapters/data/key-value/embedded.js';
 import { toNodeRequest } from '../../../adapters/data/key-value/protocol.js';
 import { refuseKeys } from '../../../adapters/data/key-value/rights.js';

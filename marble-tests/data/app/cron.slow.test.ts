@@ -4,7 +4,7 @@ import { z } from 'zod';
 import type { When } from '../../../adapters/data/app/index.js';
 import { ConfigError, cron, defineApp, Refused, table } from '../../../adapters/data/app/index.js';
 import { AppCluster } from '../../../adapters/tools/testing/app-cluster.js';
-import { withPrefix } from '../../../adapters/data/store/index.js';
+import { withPrefix } from '../../../adapters/data/store/internal.js';
 import { marbles } from '../../marbles.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 

@@ -11,7 +11,7 @@ import { Reader } from '../../../adapters/data/app/data/reader.js';
 import { defineApp, table } from '../../../adapters/data/app/index.js';
 import { EarlierReader, EarlierState } from '../../../adapters/data/app/live/earlier-state.js';
 import { addBackupCommands } from '../../../adapters/tools/cli/restore/backup-commands.js';
-import { Slices } from '../../../adapters/clock/slices.js';
+import { Slices } from '../../../adapters/data/store/slices.js';
 import { toBytes } from '../../../adapters/data/store/keys.js';
 import { ann } from './notes.js';
 import { authenticate, listen, newFolder, page, patiently, startOne } from './served.js';

@@ -6,7 +6,7 @@ import { browse } from '../../../adapters/data/app/admin/dashboard/browse.js';
 import type { AppState } from '../../../adapters/data/app/data/app-state.js';
 import { defineApp, migration, table } from '../../../adapters/data/app/index.js';
 import type { Sessions } from '../../../adapters/data/app/live/sessions.js';
-import { keyOf } from '../../../adapters/data/store/index.js';
+import { keyOf } from '../../../adapters/data/store/internal.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 const who = { name: 'ann', role: 'admin', prefixes: [], address: '' } as const;

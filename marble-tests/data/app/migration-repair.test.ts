@@ -7,7 +7,7 @@ import { answerApp } from '../../../adapters/data/app/admin/dashboard/answers.js
 import { defineApp, migration, table } from '../../../adapters/data/app/index.js';
 import type { Sessions } from '../../../adapters/data/app/live/sessions.js';
 import { plainValues } from '../../../adapters/data/app/model/users.js';
-import { toBytes } from '../../../adapters/data/store/index.js';
+import { toBytes } from '../../../adapters/data/store/internal.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 const Row = z.object({ n: z.number() });

@@ -14,7 +14,7 @@ import { RunLimit } from '../../../adapters/data/app/run/run-limit.js';
 import { plainValues } from '../../../adapters/data/app/model/users.js';
 import { loadApp } from '../../../adapters/tools/cli/rehearse/load-app.js';
 import { formatMigration, objectionsTo } from '../../../adapters/tools/cli/rehearse/report.js';
-import { toBytes } from '../../../adapters/data/store/index.js';
+import { toBytes } from '../../../adapters/data/store/internal.js';
 import { newFolder } from './served.js';
 import { upTo } from './stepped-cluster.js';
 

@@ -17,7 +17,7 @@ import { makeCertificates } from '../../../adapters/tools/cli/cluster/certs-comm
 import { withClusterOf } from '../../../adapters/tools/cli/shell/client-commands.js';
 import type { AnswerFrame } from '../../../adapters/node/server/dashboard/protocol.js';
 import { dashboardProtocol } from '../../../adapters/node/server/dashboard/protocol.js';
-import type { AppRequest, PageRequest } from '../../../adapters/node/server/index.js';
+import type { AppRequest, PageRequest } from '../../../adapters/node/server/internal.js';
 import { freeAddresses } from '../../free-addresses.js';
 import { newFolder } from './served.js';
 

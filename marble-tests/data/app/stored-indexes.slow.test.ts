@@ -15,7 +15,7 @@ import {
   revisionOf,
   valueOf,
   withPrefix,
-} from '../../../adapters/data/store/index.js';
+} from '../../../adapters/data/store/internal.js';
 import { listening } from '../../../adapters/data/store/records.js';
 import { sortLimits } from '../../../adapters/data/store/sorter.js';
 import { upTo } from './stepped-cluster.js';

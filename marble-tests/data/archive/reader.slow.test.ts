@@ -3,17 +3,17 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { Moment, Write } from '../../../adapters/data/archive/index.js';
+import type { Moment, Write } from '../../../adapters/data/archive/internal.js';
 import {
   readVersions,
   verifySource,
   withChanges,
   withPast,
-} from '../../../adapters/data/archive/index.js';
+} from '../../../adapters/data/archive/internal.js';
 import type { StoreNodeOptions } from '../../../adapters/data/key-value/embedded.js';
 import { keyValueNode } from '../../../adapters/data/key-value/embedded.js';
 import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
-import { connect } from '../../../adapters/node/rpc/node-connection.js';
+import { connect } from '../../../adapters/node/server/node-connection.js';
 import { freeAddresses } from '../../free-addresses.js';
 
 const root = fs.mkdtempSync(join(tmpdir(), 'rxraft-archive-'));

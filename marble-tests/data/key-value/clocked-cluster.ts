@@ -1,8 +1,8 @@
 /** A store under fake timers, whose nodes have their own time of day. */
 import { onTestFinished, vi } from 'vitest';
 import { keyValueMachine } from '../../../adapters/data/key-value/machine.js';
-import type { Store } from '../../../adapters/data/store/index.js';
-import { createStore } from '../../../adapters/data/store/index.js';
+import type { Store } from '../../../adapters/data/store/internal.js';
+import { createStore } from '../../../adapters/data/store/internal.js';
 import type { KeyValueNode } from '../../../adapters/data/key-value/local.js';
 import { localTransport } from '../../../adapters/data/key-value/local.js';
 import { storeMethods } from '../../../adapters/data/key-value/methods.js';

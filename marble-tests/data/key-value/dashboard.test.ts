@@ -1,6 +1,6 @@
 /** The dashboard gets a stored value as it is. */
 import { expect, it } from 'vitest';
-import { answerPage } from '../../../adapters/data/key-value/dashboard.js';
+import { answerPage } from '../../../adapters/data/key-value/server/dashboard.js';
 import { anonymous } from '../../../adapters/node/rpc/identity.js';
 
 it.each<readonly [title: string, stored: string | number[], shown: string]>([

@@ -3,10 +3,10 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { followDisk } from '../../../adapters/data/key-value/disk-budget.js';
+import { followDisk } from '../../../adapters/data/key-value/server/disk-budget.js';
 import { keyValueNode } from '../../../adapters/data/key-value/embedded.js';
 import { replica } from '../../../adapters/node/reducer/replica.js';
-import { budgetNotice } from '../../../adapters/node/replica/index.js';
+import { budgetNotice } from '../../../adapters/node/replica/internal.js';
 
 let folder: string;
 beforeEach(() => void (folder = mkdtempSync(join(tmpdir(), 'budget-'))));

@@ -8,8 +8,8 @@ import { afterAll, afterEach, beforeAll, expect, it, onTestFinished, vi } from '
 import { keyValueMachine } from '../../../adapters/data/key-value/machine.js';
 import { Store } from '../../../adapters/data/store/store.js';
 import { askStore } from '../../../adapters/data/key-value/ask.js';
-import { listKeys } from '../../../adapters/data/key-value/dashboard-rows.js';
-import { hostStore } from '../../../adapters/data/key-value/host.js';
+import { listKeys } from '../../../adapters/data/key-value/server/dashboard-rows.js';
+import { hostStore } from '../../../adapters/data/key-value/server/host.js';
 import type { NodeRequest } from '../../../adapters/node/replica/protocol.js';
 import type { Identity } from '../../../adapters/node/rpc/identity.js';
 import type { HostedNode } from '../../../adapters/node/server/host.js';

@@ -3,7 +3,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import v8 from 'node:v8';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { keyValueNode } from '../../../adapters/data/key-value/embedded.js';
-import { storeSettingsOf } from '../../../adapters/data/key-value/host.js';
+import { storeSettingsOf } from '../../../adapters/data/key-value/server/host.js';
 import { newFolder, startOne } from '../app/served.js';
 import { freeAddresses } from '../../free-addresses.js';
 

@@ -8,7 +8,7 @@ import { defineApp, table } from '../../../adapters/data/app/index.js';
 import { startApp } from '../../../adapters/data/app/node.js';
 import { createDatabase, requireNewDatabase } from '../../../adapters/tools/cli/sqlite/database.js';
 import { Tables } from '../../../adapters/tools/cli/sqlite/tables.js';
-import { jsonBytes } from '../../../adapters/data/key-value/json-bytes.js';
+import { jsonBytes } from '../../../adapters/data/key-value/server/json-bytes.js';
 import { keyValueNode } from '../../../adapters/data/key-value/embedded.js';
 import { cleanUp, Run, temporaryFolder } from '../../clusters/processes/cluster.js';
 import { freeAddresses } from '../../free-addresses.js';

@@ -12,7 +12,7 @@ import { filter, firstValueFrom, mergeMap, takeWhile, toArray } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { NodeRequest } from '../../../adapters/node/replica/protocol.js';
 import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
-import { connect } from '../../../adapters/node/rpc/node-connection.js';
+import { connect } from '../../../adapters/node/server/node-connection.js';
 import { encodeCommand } from '../../../adapters/data/store/commands.js';
 import { randomOf } from '../../../adapters/tools/testing/storage-model.js';
 import { cleanUp, Run, temporaryFolder } from '../../clusters/processes/cluster.js';

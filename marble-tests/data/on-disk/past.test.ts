@@ -1,6 +1,6 @@
 /** A replay moves its state from memory into a file when that grows. */
 import { expect, it, onTestFinished } from 'vitest';
-import { readVersions, verifySource, withPast } from '../../../adapters/data/archive/index.js';
+import { readVersions, verifySource, withPast } from '../../../adapters/data/archive/internal.js';
 import { replayLimits } from '../../../adapters/data/archive/replay.js';
 import { keyValueNode } from '../../../adapters/data/key-value/embedded.js';
 import { newFolder } from '../app/served.js';

@@ -5,7 +5,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { defineApp, table } from '../../../adapters/data/app/index.js';
 import { startApp } from '../../../adapters/data/app/node.js';
-import { Store } from '../../../adapters/data/store/index.js';
+import { Store } from '../../../adapters/data/store/internal.js';
 import { newFolder } from '../app/served.js';
 import { freeAddresses } from '../../free-addresses.js';
 

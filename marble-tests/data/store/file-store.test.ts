@@ -1,7 +1,7 @@
 import { beforeEach, expect, it, vi } from 'vitest';
 import { FileStore } from '../../../adapters/data/store/disk/file-store.js';
-import type { Operation } from '../../../adapters/data/store/index.js';
-import { allKeys, encodeTransaction, Store } from '../../../adapters/data/store/index.js';
+import type { Operation } from '../../../adapters/data/store/internal.js';
+import { allKeys, encodeTransaction, Store } from '../../../adapters/data/store/internal.js';
 import { MemoryFile } from './memory-file.js';
 import { name } from './records-acceptance.js';
 

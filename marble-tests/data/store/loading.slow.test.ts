@@ -7,7 +7,7 @@ import { defineApp, table } from '../../../adapters/data/app/index.js';
 import { plainValues } from '../../../adapters/data/app/model/users.js';
 import { FileStore } from '../../../adapters/data/store/disk/file-store.js';
 import { pageLimits } from '../../../adapters/data/store/disk/pages.js';
-import { encodeCommand, Store, toBytes } from '../../../adapters/data/store/index.js';
+import { encodeCommand, Store, toBytes } from '../../../adapters/data/store/internal.js';
 import { MemoryFile } from './memory-file.js';
 import { withSmallCache } from './records-in-file.js';
 

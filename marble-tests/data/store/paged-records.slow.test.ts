@@ -1,5 +1,5 @@
 import { beforeEach, expect, it, vi } from 'vitest';
-import { FileFault } from '../../../adapters/node/replica/index.js';
+import { FileFault } from '../../../adapters/node/replica/internal.js';
 import { allKeys } from '../../../adapters/data/store/keys.js';
 import { revisionOf } from '../../../adapters/data/store/record.js';
 import type { Frozen } from '../../../adapters/data/store/records.js';

@@ -12,7 +12,7 @@ import {
   keyAfter,
   keyOf,
   Store,
-} from '../../../adapters/data/store/index.js';
+} from '../../../adapters/data/store/internal.js';
 import { MemoryFile } from './memory-file.js';
 
 const count = 300;

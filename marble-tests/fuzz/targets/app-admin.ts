@@ -4,7 +4,7 @@ import type { AdminRequest } from '../../../adapters/data/app/admin/route.js';
 import { adminRoute } from '../../../adapters/data/app/admin/route.js';
 import type { Sessions } from '../../../adapters/data/app/live/sessions.js';
 import type { Identity } from '../../../adapters/node/rpc/identity.js';
-import { withPrefix } from '../../../adapters/data/store/index.js';
+import { withPrefix } from '../../../adapters/data/store/internal.js';
 import type { Random } from '../../../adapters/tools/testing/simulation/faults.js';
 import { markers, vaultApp } from '../../node/server/security/vault.js';
 import { AttachedApp } from '../attached-app.js';

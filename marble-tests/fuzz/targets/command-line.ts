@@ -1,5 +1,5 @@
 /** Options from the command line and the environment, and targets of HTTP requests. */
-import { keyOf, UsageError } from '../../../adapters/tools/cli/keys/input.js';
+import { keyOf, UsageError } from '../../../adapters/tools/cli/shell/input.js';
 import {
   nodeOptions,
   startMembers,

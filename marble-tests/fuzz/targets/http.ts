@@ -1,8 +1,8 @@
 /** HTTP requests with mutated targets, headers and bodies. */
 import { anonymous } from '../../../adapters/node/rpc/identity.js';
 import type { Answer, Request } from '../../../adapters/data/key-value/protocol.js';
-import { etagOf } from '../../../adapters/data/key-value/http/conditions.js';
-import { storeRoutes } from '../../../adapters/data/key-value/http/routes.js';
+import { etagOf } from '../../../adapters/data/key-value/server/http/conditions.js';
+import { storeRoutes } from '../../../adapters/data/key-value/server/http/routes.js';
 import { refuseNavigation, refusePage } from '../../../adapters/node/server/access.js';
 import { targetOf } from '../../../adapters/node/server/request.js';
 import type { Random } from '../../../adapters/tools/testing/simulation/faults.js';

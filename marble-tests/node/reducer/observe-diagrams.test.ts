@@ -9,7 +9,7 @@ import { asyncScheduler, map } from 'rxjs';
 import type { Context } from 'rxjs-marbles';
 import { describe, expect, it } from 'vitest';
 import { encodePieces } from '../../../adapters/codec/pieces.js';
-import { StateDigest } from '../../../adapters/codec/state-digest.js';
+import { StateDigest } from '../../../adapters/node/replica/state/state-digest.js';
 import { valueCodec } from '../../../adapters/codec/values.js';
 import type { WebSocketLike, WebSocketClass } from '../../../adapters/node/rpc/connection.js';
 import { decodeRequests, encodeAnswer } from '../../../adapters/node/rpc/protocol.js';

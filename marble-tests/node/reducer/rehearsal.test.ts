@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { codecsOf } from '../../../adapters/node/reducer/codecs.js';
 import type { LogEntries } from '../../../lib/entries.js';
 import { appendEntries, emptyEntries, positionedEntries } from '../../../lib/entries.js';
-import { formatRehearsal } from '../../../adapters/tools/cli/rehearse/rehearse-command.js';
+import { formatRehearsal } from '../../../adapters/tools/cli/rehearse/rehearse-reducer.js';
 import type { LogItem } from '../../../adapters/node/replica/requests/command-log.js';
 import { packBatch } from '../../../adapters/node/replica/requests/command-log.js';
 import { ReducerMachine } from '../../../adapters/node/reducer/machine.js';

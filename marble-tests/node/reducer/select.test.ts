@@ -4,7 +4,7 @@ import { List, OrderedMap, Range } from 'immutable';
 import type { Observable } from 'rxjs';
 import { BehaviorSubject, concat, NEVER, take } from 'rxjs';
 import { afterEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
-import { diffKeys } from '../../../adapters/codec/changed-keys.js';
+import { diffKeys } from '../../../adapters/node/reducer/changed-keys.js';
 import { selectFrom } from '../../../adapters/node/reducer/select.js';
 import { marbles } from '../../marbles.js';
 

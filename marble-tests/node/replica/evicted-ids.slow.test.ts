@@ -10,7 +10,7 @@ import {
   EvictedIds,
 } from '../../../adapters/node/replica/state/evicted-ids.js';
 import { rememberedClients, SessionTable } from '../../../adapters/node/replica/state/sessions.js';
-import { encodeCommand } from '../../../adapters/data/store/index.js';
+import { encodeCommand } from '../../../adapters/data/store/internal.js';
 import { KeyValueCluster } from '../../../adapters/tools/testing/key-value-cluster.js';
 import { ReplicaCluster } from '../../../adapters/tools/testing/replica-cluster.js';
 import { outcomeOf, pass, settle } from '../../stepped-time.js';

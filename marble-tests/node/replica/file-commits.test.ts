@@ -2,9 +2,9 @@ import { NEVER, of, VirtualTimeScheduler } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Commits } from '../../../adapters/node/replica/file/commits.js';
 import { Pace } from '../../../adapters/node/replica/file/pace.js';
-import type { Machine, StateFile } from '../../../adapters/node/replica/index.js';
+import type { Machine, StateFile } from '../../../adapters/node/replica/internal.js';
 import { ReplicatedState } from '../../../adapters/node/replica/state/replicated-state.js';
-import { stateOf, Store } from '../../../adapters/data/store/index.js';
+import { stateOf, Store } from '../../../adapters/data/store/internal.js';
 import { schedulerTime } from '../../stepped-time.js';
 
 it('pauses for a second for each MiB of the last commit, from 1 to 10 seconds', async () => {

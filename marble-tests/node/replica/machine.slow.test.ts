@@ -4,7 +4,7 @@ import { textCodec } from '../../../adapters/codec/values.js';
 import { ClusterClient } from '../../../adapters/node/replica/cluster-client.js';
 import { handleOf } from '../../../adapters/node/replica/handle.js';
 import type { NodeAnswer } from '../../../adapters/node/replica/protocol.js';
-import { nodeDialer } from '../../../adapters/node/rpc/node-connection.js';
+import { nodeDialer } from '../../../adapters/node/server/node-connection.js';
 import type { Failure } from '../../../adapters/node/rpc/protocol.js';
 import { HostedNode } from '../../../adapters/node/server/host.js';
 import { newFolder } from '../../data/app/served.js';

@@ -1,6 +1,6 @@
 /** The updates of a client that follows the state: a snapshot, then the commands after it. */
 import { describe, expect, it } from 'vitest';
-import { StateDigest } from '../../../adapters/codec/state-digest.js';
+import { StateDigest } from '../../../adapters/node/replica/state/state-digest.js';
 import type { CommandBatch } from '../../../adapters/node/replica/recent-commands.js';
 import {
   maxBatches,

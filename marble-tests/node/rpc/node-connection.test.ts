@@ -2,7 +2,7 @@
 import type { AddressInfo, Socket } from 'node:net';
 import { createServer } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
-import { connect } from '../../../adapters/node/rpc/node-connection.js';
+import { connect } from '../../../adapters/node/server/node-connection.js';
 import { nodeProtocol } from '../../../adapters/node/replica/protocol.js';
 
 const closing: (() => void)[] = [];

@@ -28,8 +28,8 @@ import { maxQueryBytes, nodeProtocol } from '../../../adapters/node/replica/prot
 import type { Answer } from './answers.js';
 import { resultOf, valueReply, watchReply } from './answers.js';
 import type { Connection } from '../../../adapters/node/rpc/connection.js';
-import type { ConnectOptions } from '../../../adapters/node/rpc/node-connection.js';
-import { connect } from '../../../adapters/node/rpc/node-connection.js';
+import type { ConnectOptions } from '../../../adapters/node/server/node-connection.js';
+import { connect } from '../../../adapters/node/server/node-connection.js';
 import type { Identity } from '../../../adapters/node/rpc/identity.js';
 import { encodeIdentity } from '../../../adapters/node/rpc/identity.js';
 import { ConnectionLost } from '../../../adapters/errors.js';

@@ -11,7 +11,7 @@ import {
   highestMaxCommandBytes,
   ownProgram,
 } from '../../../adapters/node/rpc/admission.js';
-import { connect } from '../../../adapters/node/rpc/node-connection.js';
+import { connect } from '../../../adapters/node/server/node-connection.js';
 import { replica } from '../../../adapters/node/reducer/replica.js';
 import type { StateMachineLimits } from '../../../adapters/state-machine/options.js';
 import { freeAddresses } from '../../free-addresses.js';

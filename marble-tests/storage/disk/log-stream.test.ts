@@ -1,6 +1,6 @@
 /** The log of a stopped node is read in steps. */
 import { expect, it } from 'vitest';
-import { streamEntries } from '../../../adapters/storage/disk/log-stream.js';
+import { streamEntries } from '../../../adapters/node/server/log-stream.js';
 import type { LogEntries } from '../../../lib/entries.js';
 import { entriesOf, termAt } from '../../../lib/entries.js';
 

@@ -1,8 +1,8 @@
 /** The question before `recover` changes a folder. */
 import { PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
-import { isYes } from '../../../adapters/tools/cli/restore/backup-commands.js';
-import { UsageError } from '../../../adapters/tools/cli/keys/input.js';
+import { isYes } from '../../../adapters/tools/cli/restore/recover.js';
+import { UsageError } from '../../../adapters/tools/cli/shell/input.js';
 
 const terminal = (text: string, isTTY = true): PassThrough & { readonly isTTY: boolean } => {
   const input = Object.assign(new PassThrough(), { isTTY });

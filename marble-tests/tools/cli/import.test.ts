@@ -5,7 +5,7 @@ import { Readable } from 'node:stream';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Import } from '../../../adapters/tools/cli/import/keys.js';
 import { runImport } from '../../../adapters/tools/cli/import/run.js';
-import { toText } from '../../../adapters/tools/cli/keys/json.js';
+import { toText } from '../../../adapters/codec/text.js';
 import { forTerminal } from '../../../adapters/tools/cli/shell/output.js';
 import { OutcomeUnknown } from '../../../adapters/errors.js';
 import { newFolder } from '../../data/app/served.js';

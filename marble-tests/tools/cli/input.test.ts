@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { maxValueBytes } from '../../../adapters/data/store/commands.js';
-import { InputError, keyOf, UsageError, valueOf } from '../../../adapters/tools/cli/keys/input.js';
+import { InputError, keyOf, UsageError, valueOf } from '../../../adapters/tools/cli/shell/input.js';
 
 describe('a key', () => {
   it('is the UTF-8 of its text, or the bytes of its digits', () => {

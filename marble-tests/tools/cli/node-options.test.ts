@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { isLoopback } from '../../../adapters/node/rpc/address.js';
 import { parseAddress, validateAddress } from '../../../adapters/node/server/listen.js';
-import { UsageError } from '../../../adapters/tools/cli/keys/input.js';
+import { UsageError } from '../../../adapters/tools/cli/shell/input.js';
 import {
   clusterName,
   megabytes,

@@ -1,7 +1,7 @@
 /** `history` and `verify` print a gap that a node has named, and fail only for a bad file. */
 import { Command } from 'commander';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import * as archive from '../../../adapters/data/archive/index.js';
+import * as archive from '../../../adapters/data/archive/internal.js';
 import * as output from '../../../adapters/tools/cli/shell/output.js';
 import { addHistoryCommand } from '../../../adapters/tools/cli/past/history-command.js';
 import { addVerifyCommand } from '../../../adapters/tools/cli/past/verify-command.js';

@@ -5,8 +5,8 @@ import { withReader } from '../../../adapters/tools/cli/past/readers.js';
 import { PastRecords } from '../../../adapters/tools/cli/past/records.js';
 import { DeletedShapes } from '../../../adapters/tools/cli/past/shapes.js';
 import * as flags from '../../../adapters/tools/cli/past/flags.js';
-import type { Past } from '../../../adapters/data/archive/index.js';
-import { numberKey, Store, toBytes } from '../../../adapters/data/store/index.js';
+import type { Past } from '../../../adapters/data/archive/internal.js';
+import { numberKey, Store, toBytes } from '../../../adapters/data/store/internal.js';
 
 const { signal } = new AbortController();
 let store: Store;

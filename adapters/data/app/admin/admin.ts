@@ -5,11 +5,11 @@
 import { firstValueFrom, throwError, timeout } from 'rxjs';
 import { toText } from '../../../codec/text.js';
 import { errorMessage } from '../../../errors.js';
-import type { ReadOptions } from '../../../node/replica/index.js';
-import type { Identity } from '../../../node/server/index.js';
-import { includesRole } from '../../../node/server/index.js';
-import type { Range } from '../../store/index.js';
-import { maxValueBytes, withPrefix } from '../../store/index.js';
+import type { ReadOptions } from '../../../node/replica/internal.js';
+import type { Identity } from '../../../node/server/internal.js';
+import { includesRole } from '../../../node/server/internal.js';
+import type { Range } from '../../store/internal.js';
+import { maxValueBytes, withPrefix } from '../../store/internal.js';
 import { NotLoaded } from '../data/app-state.js';
 import { keyOfText, loneSurrogate, timersTable } from '../data/layout.js';
 import { readTables } from '../data/read.js';

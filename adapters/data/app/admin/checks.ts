@@ -1,7 +1,7 @@
 /** Applies the schema of a table to a record of an operator. This runs code of the app. */
 import { errorMessage } from '../../../errors.js';
-import type { Key } from '../../store/index.js';
-import { keyOf, revisionOf } from '../../store/index.js';
+import type { Key } from '../../store/internal.js';
+import { keyOf, revisionOf } from '../../store/internal.js';
 import type { AppState } from '../data/app-state.js';
 import { decodeRecord } from '../data/app-state.js';
 import { collisionsOf, entriesOf, requireShortLists } from '../data/entries.js';

@@ -2,8 +2,8 @@
  * Runs the triggers of an import in its mode, and notices where the file and the triggers both
  * write to a table. An import has many parts, so its client carries the `ImportProgress`.
  */
-import type { Key, StoredRecord } from '../../store/index.js';
-import { revisionOf } from '../../store/index.js';
+import type { Key, StoredRecord } from '../../store/internal.js';
+import { revisionOf } from '../../store/internal.js';
 import { decodeRecord } from '../data/app-state.js';
 import { keyOfText, ownKeys } from '../data/layout.js';
 import type { TriggerEffect } from '../data/trigger-effects.js';

@@ -1,9 +1,9 @@
 /** Reads records for an operator, as this node has them, whether they fit their schema or not. */
 import type { SchedulerLike } from 'rxjs';
-import { TimeSlice } from '../../../clock/slices.js';
-import { readableRanges } from '../../key-value/index.js';
-import type { Identity } from '../../../node/server/index.js';
-import type { Range, StoredRecord } from '../../store/index.js';
+import { TimeSlice } from '../../store/slices.js';
+import { readableRanges } from '../../key-value/internal.js';
+import type { Identity } from '../../../node/server/internal.js';
+import type { Range, StoredRecord } from '../../store/internal.js';
 import {
   allKeys,
   FrozenRange,
@@ -12,7 +12,7 @@ import {
   keyOf,
   revisionOf,
   withPrefix,
-} from '../../store/index.js';
+} from '../../store/internal.js';
 import type { AppState } from '../data/app-state.js';
 import { decodeRecord } from '../data/app-state.js';
 import type { MigrationProgress } from '../data/indexes.js';

@@ -5,7 +5,7 @@
 import { stripControlCharsInLines } from '../../../codec/text.js';
 import { validateValue } from '../../../codec/values.js';
 import { errorMessage } from '../../../errors.js';
-import { maxValueBytes } from '../../store/index.js';
+import { maxValueBytes } from '../../store/internal.js';
 import type { Fields } from '../data/rows.js';
 import { AppError, codes } from '../wire/errors.js';
 import { textOfPath } from '../wire/json.js';

@@ -1,9 +1,9 @@
 /** The path on a node's own port at which the command line reaches `Admin`. */
 import * as v from 'valibot';
 import { errorMessage } from '../../../errors.js';
-import { maxJsonBytes, parseJson } from '../../key-value/index.js';
-import type { Identity, Reply, Route, ServerEvent } from '../../../node/server/index.js';
-import { jsonReply } from '../../../node/server/index.js';
+import { maxJsonBytes, parseJson } from '../../key-value/internal.js';
+import type { Identity, Reply, Route, ServerEvent } from '../../../node/server/internal.js';
+import { jsonReply } from '../../../node/server/internal.js';
 import { timersTable } from '../data/layout.js';
 import { AppError, codes } from '../wire/errors.js';
 import type { Cancelled } from '../leader/background/cancel-all.js';

@@ -1,11 +1,11 @@
 /** Secret keys on the node's port: they need the role `admin`, and the audit log hides them. */
 import { createHash } from 'node:crypto';
 import { DecodeError } from '../../../codec/values.js';
-import { auditLabelsWith, rangesOfRequest } from '../../key-value/index.js';
-import type { HostOptions, Identity } from '../../../node/server/index.js';
-import { includesRole } from '../../../node/server/index.js';
-import type { Key, Range } from '../../store/index.js';
-import { allKeys, onlyKey, toBytes } from '../../store/index.js';
+import { auditLabelsWith, rangesOfRequest } from '../../key-value/internal.js';
+import type { HostOptions, Identity } from '../../../node/server/internal.js';
+import { includesRole } from '../../../node/server/internal.js';
+import type { Key, Range } from '../../store/internal.js';
+import { allKeys, onlyKey, toBytes } from '../../store/internal.js';
 import type { Secrets } from '../data/secrets.js';
 
 type NodeRequest = Parameters<typeof rangesOfRequest>[0];

@@ -10,7 +10,7 @@
  * sees the dependents of its batch: see leader/triggers/dependents.ts. Better Auth's routes delete sessions
  * and accounts in an earlier step, so the trigger does not see those.
  */
-import type { Key } from '../../store/index.js';
+import type { Key } from '../../store/internal.js';
 import { decodeRecord } from '../data/app-state.js';
 import { Table } from '../data/database.js';
 import type { DeleteHook } from '../data/layout.js';

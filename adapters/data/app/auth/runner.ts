@@ -1,7 +1,7 @@
 /** Runs operations from any node: reads there, and writes through commands. */
 import { AsyncResource } from 'node:async_hooks';
 import { setImmediate, setTimeout } from 'node:timers/promises';
-import type { ReadOptions } from '../../../node/replica/index.js';
+import type { ReadOptions } from '../../../node/replica/internal.js';
 import type { Target } from '../client/api.js';
 import { targetOf } from '../client/api.js';
 import { AppError, codes, Refused } from '../wire/errors.js';

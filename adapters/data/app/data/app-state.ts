@@ -6,8 +6,8 @@
  */
 import type { Observable, SchedulerLike } from 'rxjs';
 import { EMPTY, subscribeOn, switchMap } from 'rxjs';
-import type { Key, OpenPageFile, Records, Store, StoredRecord } from '../../store/index.js';
-import { createStore, valueOf } from '../../store/index.js';
+import type { Key, OpenPageFile, Records, Store, StoredRecord } from '../../store/internal.js';
+import { createStore, valueOf } from '../../store/internal.js';
 import type { App } from '../model/define.js';
 import { AppError, codes } from '../wire/errors.js';
 import { TriggerRegistry } from './triggers.js';

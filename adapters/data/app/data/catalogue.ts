@@ -2,7 +2,7 @@
  * Says which indexes a node has on its disk, and matches them with those of its program. Each node
  * has its own numbers, so no prefix of an index may leave the node.
  */
-import type { Key } from '../../store/index.js';
+import type { Key } from '../../store/internal.js';
 import { elementsOf } from './entries.js';
 import type { IndexLayout, TableLayout } from './layout.js';
 import { indexPrefix, keyOfValue } from './layout.js';

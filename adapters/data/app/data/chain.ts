@@ -3,8 +3,8 @@
  * id is the mark of a leader that knows triggers. Transactions stored before 0.5 lack it.
  * store/app-data.ts recognizes an app by this value.
  */
-import type { Change } from '../../store/index.js';
-import { numberBytes, readNumber, valueOf, writeNumber } from '../../store/index.js';
+import type { Change } from '../../store/internal.js';
+import { numberBytes, readNumber, valueOf, writeNumber } from '../../store/internal.js';
 import { ownKeys } from './layout.js';
 
 export function linkOf(branch: number, transaction: number): Uint8Array {

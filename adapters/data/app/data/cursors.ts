@@ -7,8 +7,8 @@
  */
 import { aessiv } from '@noble/ciphers/aes.js';
 import { randomBytes } from '@noble/ciphers/utils.js';
-import type { Key, Records } from '../../store/index.js';
-import { toBytes, toKey, valueOf } from '../../store/index.js';
+import type { Key, Records } from '../../store/internal.js';
+import { toBytes, toKey, valueOf } from '../../store/internal.js';
 import { ownKeys } from './layout.js';
 import type { Reader } from './reader.js';
 

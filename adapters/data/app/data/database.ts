@@ -1,6 +1,6 @@
 /** The `db` of commands and queries. */
-import type { Key } from '../../store/index.js';
-import { maxValueBytes, valueOf } from '../../store/index.js';
+import type { Key } from '../../store/internal.js';
+import { maxValueBytes, valueOf } from '../../store/internal.js';
 import { AppError, codes, WriteRefused } from '../wire/errors.js';
 import type { Schema } from '../model/schema.js';
 import type { TableWriter } from '../model/table.js';

@@ -1,6 +1,6 @@
 /** The entries that a record has in an index. Stored records may be of an earlier shape. */
-import type { Fields, Key, Range } from '../../store/index.js';
-import { noValue, withPrefix } from '../../store/index.js';
+import type { Fields, Key, Range } from '../../store/internal.js';
+import { noValue, withPrefix } from '../../store/internal.js';
 import { AppError, codes } from '../wire/errors.js';
 import type { IndexLayout, TableLayout } from './layout.js';
 import { hasMissingValue, keyOfValue, missingValue } from './layout.js';

@@ -2,8 +2,8 @@
  * Builds indexes from stored records: it reads the records, sorts their entries, and writes those
  * in order. In the order of the records, nearly each entry would change another page.
  */
-import type { Fields, Key, Records, StoredRecord } from '../../store/index.js';
-import { fieldsOf, keyAfter, keyOf, Sorter, valueOf, withPrefix } from '../../store/index.js';
+import type { Fields, Key, Records, StoredRecord } from '../../store/internal.js';
+import { fieldsOf, keyAfter, keyOf, Sorter, valueOf, withPrefix } from '../../store/internal.js';
 import { entriesOf } from './entries.js';
 import type { IndexLayout, TableLayout } from './layout.js';
 import { indexPrefix } from './layout.js';

@@ -14,8 +14,8 @@ import type {
   Range,
   Records,
   StoredRecord,
-} from '../../store/index.js';
-import { fieldsOf, keyOf, Sorter, valueOf, withPrefix } from '../../store/index.js';
+} from '../../store/internal.js';
+import { fieldsOf, keyOf, Sorter, valueOf, withPrefix } from '../../store/internal.js';
 import { plainValues } from '../model/users.js';
 import type { Catalogue, NamedIndex, StoredIndex } from './catalogue.js';
 import { catalogueFor, namedIndexes } from './catalogue.js';

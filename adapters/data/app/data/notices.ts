@@ -1,6 +1,6 @@
 /** What an operator should know about the data of an app. Each text follows the id of the node. */
-import type { Key } from '../../store/index.js';
-import { allKeys, keyAfter, keyOf, withPrefix } from '../../store/index.js';
+import type { Key } from '../../store/internal.js';
+import { allKeys, keyAfter, keyOf, withPrefix } from '../../store/internal.js';
 import { timerTimes } from '../wire/time-limits.js';
 import { triggerMismatches, triggerNotices, undecidedNotices } from './trigger-status.js';
 import type { AppState } from './app-state.js';

@@ -1,7 +1,7 @@
 /** The time limit of a read that ends with one answer. */
 import type { Observable } from 'rxjs';
 import { delay, NEVER, timer } from 'rxjs';
-import type { ReplicaNode } from '../../../node/replica/index.js';
+import type { ReplicaNode } from '../../../node/replica/internal.js';
 import { nodeTimes } from '../wire/time-limits.js';
 
 /**

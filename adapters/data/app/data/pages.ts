@@ -2,8 +2,8 @@
  * Cuts a selection into pages. A cursor is a place between two keys, so adjacent pages have each
  * record once, whatever is written.
  */
-import type { Key, Range, StoredRecord } from '../../store/index.js';
-import { allKeys, intersect, keyOf } from '../../store/index.js';
+import type { Key, Range, StoredRecord } from '../../store/internal.js';
+import { allKeys, intersect, keyOf } from '../../store/internal.js';
 import { AppError, codes } from '../wire/errors.js';
 import { isPageSize, pageSizes } from '../wire/frames.js';
 import type { Page, PageRequest } from '../wire/page.js';

@@ -3,7 +3,7 @@ import { filter, merge, observeOn, take, timer } from 'rxjs';
 import type { Receiver } from '../../../clock/virtual-time.js';
 import { promiseOf } from '../../../clock/virtual-time.js';
 import { NotLeader } from '../../../errors.js';
-import type { ReadOptions, ReplicaNode } from '../../../node/replica/index.js';
+import type { ReadOptions, ReplicaNode } from '../../../node/replica/internal.js';
 import { AppError, codes } from '../wire/errors.js';
 import type { AppState } from './app-state.js';
 import { NotLoaded } from './app-state.js';

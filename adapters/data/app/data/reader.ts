@@ -1,6 +1,6 @@
 /** One run of a query on the applied state. It notes what was read. */
-import type { Fields, Key, Range, StoredRecord } from '../../store/index.js';
-import { keyAfter, keyOf } from '../../store/index.js';
+import type { Fields, Key, Range, StoredRecord } from '../../store/internal.js';
+import { keyAfter, keyOf } from '../../store/internal.js';
 import { AppError, codes } from '../wire/errors.js';
 import { synchronous } from '../model/schema.js';
 import { nodeTimes } from '../wire/time-limits.js';

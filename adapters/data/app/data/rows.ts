@@ -1,6 +1,6 @@
 /** Records as the code of an app gets them. */
 import { isRecord } from '../../../codec/realms.js';
-import type { StoredRecord } from '../../store/index.js';
+import type { StoredRecord } from '../../store/internal.js';
 import { plainValues } from '../model/users.js';
 import type { TableLayout } from './layout.js';
 

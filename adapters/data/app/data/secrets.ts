@@ -3,8 +3,8 @@
  * timers, outcomes and migrations have copies of keys and values. The leader stores the names of
  * these tables with its first write, so they also hold on a node with another program.
  */
-import type { Key, Range, Store, StoredRecord } from '../../store/index.js';
-import { intersect, valueOf, withPrefix } from '../../store/index.js';
+import type { Key, Range, Store, StoredRecord } from '../../store/internal.js';
+import { intersect, valueOf, withPrefix } from '../../store/internal.js';
 import type { TableDefinitions } from '../model/table.js';
 import { plainValues } from '../model/users.js';
 import { ownKeys, timersTable } from './layout.js';

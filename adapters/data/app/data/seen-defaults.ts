@@ -3,7 +3,7 @@
  * of a trigger notes the defaults of each table that it has used, and this file compares them with
  * those of the program. leader/triggers/trigger-defaults.ts refuses what would mix the two.
  */
-import { digestOf } from '../../../node/replica/index.js';
+import { digestOf } from '../../../node/replica/internal.js';
 import type { JsonSchema } from '../model/json-schema.js';
 import { jsonSchemaOf } from '../model/json-schema.js';
 import type { Schema } from '../model/schema.js';

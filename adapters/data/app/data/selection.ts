@@ -1,5 +1,5 @@
 /** Reads tables and indexes as ranges of keys. */
-import type { Key, Range, StoredRecord } from '../../store/index.js';
+import type { Key, Range, StoredRecord } from '../../store/internal.js';
 import {
   allKeys,
   contains,
@@ -10,7 +10,7 @@ import {
   revisionOf,
   valueOf,
   withPrefix,
-} from '../../store/index.js';
+} from '../../store/internal.js';
 import { firstIssues, synchronous } from '../model/schema.js';
 import type { Bounds, Selection } from '../model/table.js';
 import type { TriggerState } from '../model/trigger-state.js';

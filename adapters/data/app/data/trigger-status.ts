@@ -1,6 +1,6 @@
 /** Describes the triggers for the status of a node. */
-import type { TriggerStatus } from '../../../node/replica/index.js';
-import { withPrefix } from '../../store/index.js';
+import type { TriggerStatus } from '../../../node/replica/internal.js';
+import { withPrefix } from '../../store/internal.js';
 import type { AppState } from './app-state.js';
 import type { TriggerId, TriggerRegistry } from './triggers.js';
 import { cursorKey, decodeCursor, findTrigger } from './triggers.js';

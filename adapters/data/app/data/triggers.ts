@@ -3,8 +3,8 @@
  * name. A write that would pass it by is refused, unless an operator has dismissed the trigger.
  * This file reads those entries, and leader/triggers/trigger-entries.ts writes them.
  */
-import type { Key, StoredRecord } from '../../store/index.js';
-import { valueOf, withPrefix } from '../../store/index.js';
+import type { Key, StoredRecord } from '../../store/internal.js';
+import { valueOf, withPrefix } from '../../store/internal.js';
 import type { AppState } from './app-state.js';
 import { ownKeys } from './layout.js';
 import type { Reader } from './reader.js';

@@ -12,7 +12,7 @@
  *     { n: 1, note: 'a' }   { n: 2 }                           { n: 2 }
  *     { n: 1, note: 'a' }   { n: 2, note: 'b', secret: 'c' }   { n: 2 }
  */
-import { toKey } from '../../store/index.js';
+import { toKey } from '../../store/internal.js';
 import type { Schema } from '../model/schema.js';
 import { parse } from '../model/schema.js';
 import { plainValues } from '../model/users.js';

@@ -1,6 +1,6 @@
 /** What the data says of timers, tasks and crons: how many there are, and whether they may run. */
-import type { PendingWork, Pieces } from '../../../node/replica/index.js';
-import { keyOf, snapshotWith, withPrefix } from '../../store/index.js';
+import type { PendingWork, Pieces } from '../../../node/replica/internal.js';
+import { keyOf, snapshotWith, withPrefix } from '../../store/internal.js';
 import { plainValues } from '../model/users.js';
 import type { AppState } from './app-state.js';
 import { ownKeys, textOfKey, timersTable } from './layout.js';

@@ -6,9 +6,9 @@
  * which the work ran. So it is applied only to the very state that the work saw. Otherwise it
  * changes nothing, nor do its successors.
  */
-import { randomInteger } from '../../../node/replica/index.js';
-import type { Operation } from '../../store/index.js';
-import { encodeTransaction, valueOf } from '../../store/index.js';
+import { randomInteger } from '../../../node/replica/internal.js';
+import type { Operation } from '../../store/internal.js';
+import { encodeTransaction, valueOf } from '../../store/internal.js';
 import type { AppState } from '../data/app-state.js';
 import { isIndexKey, ownKeys } from '../data/layout.js';
 import type { TriggerReporting } from './triggers/trigger-queue.js';

@@ -1,8 +1,8 @@
 /** Stores the secret of cursors in data of 0.8, without waiting for the app's next write. */
 import type { Observable } from 'rxjs';
 import { concatMap, filter, ignoreElements, noop, startWith, take } from 'rxjs';
-import type { NodeView } from '../../../node/replica/index.js';
-import type { Key } from '../../store/index.js';
+import type { NodeView } from '../../../node/replica/internal.js';
+import type { Key } from '../../store/internal.js';
 import type { AppState } from '../data/app-state.js';
 import { ownKeys } from '../data/layout.js';
 import type { Commit } from './leader.js';

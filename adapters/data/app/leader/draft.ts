@@ -1,5 +1,5 @@
 /** One job of the leader, on the applied state plus the writes that the leader has proposed. */
-import type { Fields, Key, Range, StoredRecord } from '../../store/index.js';
+import type { Fields, Key, Range, StoredRecord } from '../../store/internal.js';
 import {
   addedBy,
   bytesPerKey,
@@ -8,7 +8,7 @@ import {
   scanWith,
   toRecord,
   valueOf,
-} from '../../store/index.js';
+} from '../../store/internal.js';
 import type { AppState } from '../data/app-state.js';
 import type { TableLayout } from '../data/layout.js';
 import { isIndexKey, ownKeys } from '../data/layout.js';

@@ -16,10 +16,10 @@ import {
   scan,
   tap,
 } from 'rxjs';
-import { TimeSlice } from '../../../clock/slices.js';
-import type { NodeView } from '../../../node/replica/index.js';
-import type { Key } from '../../store/index.js';
-import { intersect, keyAfter, keyOf, revisionOf, withPrefix } from '../../store/index.js';
+import { TimeSlice } from '../../store/slices.js';
+import type { NodeView } from '../../../node/replica/internal.js';
+import type { Key } from '../../store/internal.js';
+import { intersect, keyAfter, keyOf, revisionOf, withPrefix } from '../../store/internal.js';
 import { decodeRecord } from '../data/app-state.js';
 import { databaseOf, Table } from '../data/database.js';
 import { ownKeys, textOfKey } from '../data/layout.js';

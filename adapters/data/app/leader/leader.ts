@@ -2,8 +2,8 @@
  * The leader runs the app's code, and logs its writes. Start reading here, and then `pipeline.ts`.
  * In this timeline, Ann and Bob hold seats, and a commit takes 4 ms:
  *
- *     0 ms  Ann's `hold A1` arrives (commands.ts), and becomes a job (pipeline.ts). It runs on a
- *           draft (draft.ts), which gets the seat, a timer and the outcome (outcomes.ts).
+ *     0 ms  Ann's `hold A1` arrives (commands/), and becomes a job (pipeline.ts). It runs on a
+ *           draft (draft.ts), which gets the seat, a timer and the outcome of the call.
  *           The draft is logged as transaction 1.
  *     1 ms  Bob's `hold A1` does not wait for that commit. It sees Ann's pending write, and is
  *           refused. Transaction 2 has this outcome, and applies only right after 1 (branch.ts).
@@ -11,17 +11,18 @@
  *     5 ms  Transaction 2 is applied, and Bob gets his refusal. Had 1 been lost, 2 would have
  *           changed nothing, and his command would have run again.
  *    10 ms  Ann's `report` blocks the leader for 2 s, so the followers elect another one.
- *   500 ms  Her node sends the command again, marked as repeated. The new leader asks for patience
- *           (announcements.ts), notes the attempt (attempts.ts), and runs it without an election.
+ *   500 ms  Her node sends the command again, marked as repeated. The new leader asks for patience,
+ *           notes the attempt (supervision/), and runs it without an election.
  *
- * Timers, tasks, migrations and clean-ups are duties that add jobs to the same pipeline. They run
- * while the node leads and its data is loaded (../machine.ts).
+ * `background/` (timers, tasks and crons), `migrations/` and clean-ups are duties that add jobs to
+ * the same pipeline. They run while the node leads and its data is loaded (../machine.ts).
+ * `triggers/` runs within the writes of each job.
  */
 import type { MonoTypeOperatorFunction, Observable, SchedulerLike } from 'rxjs';
 import { defer, filter, merge, retry, takeUntil, timer } from 'rxjs';
 import type { Receiver } from '../../../clock/virtual-time.js';
 import { promiseOf } from '../../../clock/virtual-time.js';
-import type { NodeView } from '../../../node/replica/index.js';
+import type { NodeView } from '../../../node/replica/internal.js';
 import { nodeTimes } from '../wire/time-limits.js';
 import type { Draft } from './draft.js';
 

@@ -1,6 +1,6 @@
 /** The newest write of each key that the leader has proposed, and not applied yet. */
-import type { Key, Overlay, StoredRecord } from '../../store/index.js';
-import { newOverlay } from '../../store/index.js';
+import type { Key, Overlay, StoredRecord } from '../../store/internal.js';
+import { newOverlay } from '../../store/internal.js';
 
 interface Pending {
   readonly record: StoredRecord | null;

@@ -2,7 +2,7 @@
  * Packs the writes of a time slice into few transactions. A transaction has one revision, so a
  * second write to a record begins the next one: the revisions of a key's changes then grow.
  */
-import type { Key } from '../../store/index.js';
+import type { Key } from '../../store/internal.js';
 import type { Draft, Write } from './draft.js';
 
 export interface Packed<Job> {

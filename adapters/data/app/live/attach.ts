@@ -23,7 +23,7 @@ import {
 import { WebSocketServer } from 'ws';
 import { ConfigError } from '../../../../lib/config.js';
 import { claimPath, reject } from '../../../network/websocket/upgrade.js';
-import { validateAllowedOrigin } from '../../../node/server/index.js';
+import { validateAllowedOrigin } from '../../../node/server/internal.js';
 import { toJson } from '../../../codec/text.js';
 import { closeCodes } from '../wire/frames.js';
 import type { LoginEvent } from './live-login.js';

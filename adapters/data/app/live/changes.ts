@@ -16,7 +16,7 @@ import {
 } from 'rxjs';
 import { stackSafe } from '../../../clock/stack-safe.js';
 import { errorMessage } from '../../../errors.js';
-import { revisionAt, valueOf } from '../../store/index.js';
+import { revisionAt, valueOf } from '../../store/internal.js';
 import { textOfKey } from '../data/layout.js';
 import { guardMissingFields } from '../data/missing-fields.js';
 import { decodeRow } from '../data/rows.js';

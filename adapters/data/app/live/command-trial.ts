@@ -1,6 +1,6 @@
 /** Runs a command on the applied state of this node, and stores nothing. */
-import type { Key, Range, StoredRecord } from '../../store/index.js';
-import { keyOf } from '../../store/index.js';
+import type { Key, Range, StoredRecord } from '../../store/internal.js';
+import { keyOf } from '../../store/internal.js';
 import { decodeRecord } from '../data/app-state.js';
 import { isIndexKey, textOfKey } from '../data/layout.js';
 import type { EntryFilter, Reads } from '../data/reader.js';

@@ -1,6 +1,6 @@
 /** Finds the queries that have read a key, without visiting all others. */
-import type { Key, Range } from '../../store/index.js';
-import { contains } from '../../store/index.js';
+import type { Key, Range } from '../../store/internal.js';
+import { contains } from '../../store/internal.js';
 import type { Reads } from '../data/reader.js';
 
 /** Limits the lookups for one key. */

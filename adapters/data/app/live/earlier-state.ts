@@ -1,7 +1,7 @@
 /** Lets queries read one revision over several turns, while the node applies later ones. */
 import type { Subscription } from 'rxjs';
-import type { Key, Overlay, Range, StoredRecord } from '../../store/index.js';
-import { addedBy, bytesPerKey, newOverlay, scanWith } from '../../store/index.js';
+import type { Key, Overlay, Range, StoredRecord } from '../../store/internal.js';
+import { addedBy, bytesPerKey, newOverlay, scanWith } from '../../store/internal.js';
 import type { AppState } from '../data/app-state.js';
 import type { Reads } from '../data/reader.js';
 import { Reader } from '../data/reader.js';

@@ -3,7 +3,7 @@
  * result in two cases only: the query is `shared`, or it has no guards and has not touched `user`.
  */
 import type { TimestampProvider } from 'rxjs';
-import { toKey } from '../../store/index.js';
+import { toKey } from '../../store/internal.js';
 import type { Answer } from '../wire/answer.js';
 import { failure } from '../wire/answer.js';
 import { databaseOf } from '../data/database.js';

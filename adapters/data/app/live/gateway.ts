@@ -14,9 +14,9 @@ import {
 } from 'rxjs';
 import { promiseOf } from '../../../clock/virtual-time.js';
 import { Overloaded } from '../../../errors.js';
-import type { Failure, NodeAnswer, ReplicaNode } from '../../../node/replica/index.js';
-import { ownProgram } from '../../../node/replica/index.js';
-import { revisionAt, toKey } from '../../store/index.js';
+import type { Failure, NodeAnswer, ReplicaNode } from '../../../node/replica/internal.js';
+import { ownProgram } from '../../../node/replica/internal.js';
+import { revisionAt, toKey } from '../../store/internal.js';
 import { AppError, codes } from '../wire/errors.js';
 import type { CommandFrame } from '../wire/frames.js';
 import { Lanes } from '../wire/frames.js';

@@ -30,7 +30,7 @@ import {
   timer,
 } from 'rxjs';
 import { ConfigError } from '../../../../lib/config.js';
-import { toKey } from '../../store/index.js';
+import { toKey } from '../../store/internal.js';
 import { closeCodes } from '../wire/frames.js';
 import { loginTimes } from '../wire/time-limits.js';
 import type { Caller } from '../model/users.js';

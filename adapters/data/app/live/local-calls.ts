@@ -2,7 +2,7 @@
 import { defer, map, noop, Observable, Subject } from 'rxjs';
 import { observablePromise } from '../../../clock/virtual-time.js';
 import { errorMessage } from '../../../errors.js';
-import { validateRequestId } from '../../../node/replica/index.js';
+import { validateRequestId } from '../../../node/replica/internal.js';
 import type { Calls } from '../client/api.js';
 import { overdue } from '../data/overdue.js';
 import { outcomeRevision } from '../leader/commands/outcomes.js';

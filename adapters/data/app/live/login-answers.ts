@@ -5,7 +5,7 @@
  * count: two pages that touch one session would otherwise cause each other's runs. A command that
  * uses something up, such as a ticket, is also tried with that change undone.
  */
-import type { Key } from '../../store/index.js';
+import type { Key } from '../../store/internal.js';
 import { fieldOf, hasFields, isSameRow, nestedFields } from '../data/rows.js';
 import type { Answer, RecordChange, Trial } from './command-trial.js';
 

@@ -1,8 +1,8 @@
 /** Tells each login when a record that it has read on this node changes. */
 import type { Subscriber } from 'rxjs';
 import { merge, Observable } from 'rxjs';
-import type { ReadOptions } from '../../../node/replica/index.js';
-import type { Key } from '../../store/index.js';
+import type { ReadOptions } from '../../../node/replica/internal.js';
+import type { Key } from '../../store/internal.js';
 import { isBookkeeping } from '../data/layout.js';
 import type { Reader, Reads } from '../data/reader.js';
 import type { Runtime } from '../run/runtime.js';

@@ -3,7 +3,7 @@
  * the nodes with one of the two programs can use that table.
  */
 import { uniqueNodes } from '../../../../lib/cluster-config.js';
-import type { ReplicaNode } from '../../../node/replica/index.js';
+import type { ReplicaNode } from '../../../node/replica/internal.js';
 import type { AppState } from '../data/app-state.js';
 import type { TableLayout } from '../data/layout.js';
 import { pageTimes } from '../wire/time-limits.js';

@@ -1,7 +1,7 @@
 /** Keeps a record in the store for each subscription of a presence on this node. */
 import type { Subscriber } from 'rxjs';
 import { exhaustMap, interval, Observable, share, Subscription, takeUntil, timer } from 'rxjs';
-import type { Key } from '../../store/index.js';
+import type { Key } from '../../store/internal.js';
 import { failure } from '../wire/answer.js';
 import { AppError, codes, publicError } from '../wire/errors.js';
 import { randomId } from '../wire/frames.js';

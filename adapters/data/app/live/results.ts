@@ -1,5 +1,5 @@
 /** Keeps the results that queries hold, finds them for others, and notices when they are stale. */
-import type { Key } from '../../store/index.js';
+import type { Key } from '../../store/internal.js';
 import type { Answer } from '../wire/answer.js';
 import { isRefusal } from '../wire/errors.js';
 import { Dependencies } from './dependencies.js';

@@ -4,8 +4,8 @@
  */
 import type { SchedulerLike, Subscription } from 'rxjs';
 import { textCodec } from '../../../codec/values.js';
-import type { ReplicaNode } from '../../../node/replica/index.js';
-import { digestOf } from '../../../node/replica/index.js';
+import type { ReplicaNode } from '../../../node/replica/internal.js';
+import { digestOf } from '../../../node/replica/internal.js';
 import type { Answer } from '../wire/answer.js';
 import { encodeAnswer, failure } from '../wire/answer.js';
 import { AppError, codes, publicError } from '../wire/errors.js';
@@ -20,7 +20,7 @@ import type {
 import { closeCodes } from '../wire/frames.js';
 import type { CallOutcome } from '../leader/commands/calls.js';
 import type { Runtime } from '../run/runtime.js';
-import type { Slices } from '../../../clock/slices.js';
+import type { Slices } from '../../store/slices.js';
 import { pageTimes } from '../wire/time-limits.js';
 import type { Caller } from '../model/users.js';
 import { limitError } from '../model/users.js';

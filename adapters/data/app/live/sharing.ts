@@ -1,5 +1,5 @@
 /** The guards of a `shared` query. All that they pass to the body becomes part of its key. */
-import { toKey } from '../../store/index.js';
+import { toKey } from '../../store/internal.js';
 import type { Fields } from '../data/rows.js';
 import type { Code } from '../model/guards.js';
 import { passGuards } from '../model/guards.js';

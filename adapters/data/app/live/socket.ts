@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import { interval, Subject, Subscription, timer } from 'rxjs';
 import * as v from 'valibot';
 import type { WebSocket } from 'ws';
-import { validateRequestId } from '../../../node/replica/index.js';
+import { validateRequestId } from '../../../node/replica/internal.js';
 import { AppError, codes } from '../wire/errors.js';
 import type { ClientFrame } from '../wire/frames.js';
 import { closeCodes, isPageSize, maxSubscribeBytes } from '../wire/frames.js';

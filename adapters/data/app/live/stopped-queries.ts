@@ -5,7 +5,7 @@
 import type { Observable, SchedulerLike } from 'rxjs';
 import { takeUntil, timer } from 'rxjs';
 import { maxDelayMs } from '../../../clock/turn-scheduler.js';
-import { toKey } from '../../store/index.js';
+import { toKey } from '../../store/internal.js';
 import { failure } from '../wire/answer.js';
 import type { RanTooLong } from '../run/run-limit.js';
 import { queryTimes } from '../wire/time-limits.js';

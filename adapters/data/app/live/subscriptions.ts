@@ -5,7 +5,7 @@
  * backwards when the page moves to another node.
  */
 import { Subscription } from 'rxjs';
-import { toKey } from '../../store/index.js';
+import { toKey } from '../../store/internal.js';
 import type { Answer } from '../wire/answer.js';
 import { encodeAnswer, failure } from '../wire/answer.js';
 import { AppError } from '../wire/errors.js';

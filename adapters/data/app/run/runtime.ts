@@ -1,8 +1,8 @@
 /** What the parts of an app share on one node. */
 import { Subject } from 'rxjs';
-import type { AtTheCall } from '../../../node/replica/index.js';
-import { atTheCall } from '../../../node/replica/index.js';
-import type { OpenPageFile } from '../../store/index.js';
+import type { AtTheCall } from '../../../node/replica/internal.js';
+import { atTheCall } from '../../../node/replica/internal.js';
+import type { OpenPageFile } from '../../store/internal.js';
 import { AppState } from '../data/app-state.js';
 import type { App } from '../model/define.js';
 import { AppError, codes, isUnavailable } from '../wire/errors.js';

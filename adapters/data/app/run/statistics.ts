@@ -2,8 +2,8 @@
  * Counts the runs of the app's code on one node. It sets no timer, and decides nothing. The time of
  * a task includes the time that it waits, for example for another system.
  */
-import type { ErrorText, Figures, ProcedureFigures } from '../../../node/replica/index.js';
-import { sumOfFigures } from '../../../node/replica/index.js';
+import type { ErrorText, Figures, ProcedureFigures } from '../../../node/replica/internal.js';
+import { sumOfFigures } from '../../../node/replica/internal.js';
 import type { App } from '../model/define.js';
 import { partsOf } from '../model/guards.js';
 import { LastErrors } from './last-errors.js';

@@ -1,8 +1,8 @@
 /** A store whose records are in a file. */
 import type { Observable } from 'rxjs';
 import { Subject } from 'rxjs';
-import type { Pieces, StateFile } from '../../../node/replica/index.js';
-import { FileFault, logFormats, Pace } from '../../../node/replica/index.js';
+import type { Pieces, StateFile } from '../../../node/replica/internal.js';
+import { FileFault, logFormats, Pace } from '../../../node/replica/internal.js';
 import type { OpenPageFile } from '../../../storage/page-file.js';
 import { Keyspace } from '../engine/keyspace.js';
 import { isUpgradedPiece, readRecords } from '../engine/snapshot-pieces.js';

@@ -8,7 +8,7 @@
  * A snapshot reads a copy-on-write view (views.ts). Reads are synchronous, so on a slow disk each
  * step of a snapshot, checksum, export, migration or new index also ends by time (`beginStep`).
  */
-import { Pace } from '../../../node/replica/index.js';
+import { Pace } from '../../../node/replica/internal.js';
 import { stepBytes } from '../frozen-range.js';
 import type { Key, Range } from '../keys.js';
 import { allKeys, keyAfter } from '../keys.js';

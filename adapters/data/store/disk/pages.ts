@@ -1,6 +1,6 @@
 /** The pages of one file: verifies and caches what it reads, and collects changes into commits. */
 import { crc32 } from '../../../codec/checksum.js';
-import { FileFault } from '../../../node/replica/index.js';
+import { FileFault } from '../../../node/replica/internal.js';
 import type { PageBatch, PageFile } from '../../../storage/page-file.js';
 import { StoreError } from '../../../storage/store.js';
 import type { Link } from './block.js';

@@ -15,7 +15,7 @@ import {
   switchMap,
   timer,
 } from 'rxjs';
-import type { NodeView } from '../../../node/replica/index.js';
+import type { NodeView } from '../../../node/replica/internal.js';
 import type { Store } from '../store.js';
 import { encodeTransaction } from '../transactions/encoding.js';
 

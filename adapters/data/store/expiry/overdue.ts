@@ -7,7 +7,7 @@ import type { Observable } from 'rxjs';
 import { defer, finalize, ignoreElements, tap } from 'rxjs';
 import type { Receiver } from '../../../clock/virtual-time.js';
 import { NotLeader } from '../../../errors.js';
-import type { NodeView } from '../../../node/replica/index.js';
+import type { NodeView } from '../../../node/replica/internal.js';
 import { PendingRequest } from '../../../state-machine/pending.js';
 import type { Store } from '../store.js';
 import { decodeCommand } from '../commands.js';

@@ -4,7 +4,7 @@
  * results alias the bytes.
  */
 import { DecodeError, packTemporary, unpackList } from '../../../codec/message-pack.js';
-import { isCount } from '../../../node/replica/index.js';
+import { isCount } from '../../../node/replica/internal.js';
 import type { Key, Range } from '../keys.js';
 import { allKeys, numberBytes, readNumber, toBytes, toKey, writeNumber } from '../keys.js';
 import type {

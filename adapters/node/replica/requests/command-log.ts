@@ -4,7 +4,7 @@
  */
 import { validateNodeId } from '../../../../lib/cluster-config.js';
 import type { NodeId } from '../../../../lib/position.js';
-import { packListApart } from '../../../codec/flat-list.js';
+import { packListApart } from '../../rpc/flat-list.js';
 import { DecodeError, unpackList } from '../../../codec/message-pack.js';
 import { partsOfAddress } from '../../rpc/address.js';
 import { logFormats, newestLogFormat } from '../formats.js';

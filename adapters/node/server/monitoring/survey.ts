@@ -10,7 +10,7 @@ import type { DialTls } from '../../../network/websocket/options.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../../replica/protocol.js';
 import { nodeProtocol } from '../../replica/protocol.js';
 import { SocketConnection } from '../../rpc/connection.js';
-import { nodeDialer } from '../../rpc/node-connection.js';
+import { nodeDialer } from '../node-connection.js';
 
 /** A survey that is overdue checks this often whether the late nodes still run. */
 const recheckMs = 400;

@@ -1,6 +1,6 @@
 /** Reads certificates, keys and tokens as editors, shells and secret stores save them. */
 import { readFileSync, statSync } from 'node:fs';
-import { lossyTextOf } from '../../../codec/file-text.js';
+import { lossyTextOf } from '../file-text.js';
 
 /** A longer file of tokens or certificates is refused. */
 const maxBytes = 16 << 20;

@@ -8,10 +8,10 @@ import { AppError, codes, isUnavailable } from '../../../data/app/wire/errors.js
 import { randomId } from '../../../data/app/wire/frames.js';
 import { errorMessage, NotApplied, OutcomeUnknown } from '../../../errors.js';
 import type { DialTls } from '../../../network/websocket/options.js';
-import { distantConnectMs, nodeTimeouts } from '../../../node/rpc/node-connection.js';
+import { distantConnectMs, nodeTimeouts } from '../../../node/server/node-connection.js';
 import type { ClientFlags } from '../shell/client-commands.js';
 import { tlsOf } from '../shell/client-commands.js';
-import { readAll } from '../keys/input.js';
+import { readAll } from '../shell/input.js';
 import { readLines } from '../shell/lines.js';
 import type { Selection } from '../export/selection.js';
 

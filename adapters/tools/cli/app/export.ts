@@ -4,7 +4,7 @@ import { timersTable } from '../../../data/app/data/layout.js';
 import { AppError } from '../../../data/app/wire/errors.js';
 import { isStandardOutput } from '../../../node/server/output-file.js';
 import { writeExport } from '../export/export-output.js';
-import { InputError } from '../keys/input.js';
+import { InputError } from '../shell/input.js';
 import type { PastFlags } from '../past/flags.js';
 import { printNote } from '../past/flags.js';
 import { isFileName, requireOutside } from '../past/output-path.js';

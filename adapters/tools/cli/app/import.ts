@@ -28,7 +28,7 @@ import type { RowFlags } from '../import/row-flags.js';
 import { rowFlagsOf } from '../import/row-flags.js';
 import type { ImportJob } from '../import/run.js';
 import { runImport } from '../import/run.js';
-import { InputError, UsageError } from '../keys/input.js';
+import { InputError, UsageError } from '../shell/input.js';
 import { openInput } from '../shell/lines.js';
 import { AdminClient } from './admin-client.js';
 import { ImportSender } from './import-sender.js';

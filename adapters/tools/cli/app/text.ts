@@ -13,7 +13,7 @@ import { counted, stripControlChars, toText } from '../../../codec/text.js';
 import { errorMessage } from '../../../errors.js';
 import { TooLarge } from '../../../data/key-value/input.js';
 import { parseJson } from '../../../data/key-value/json-text.js';
-import { InputError, UsageError } from '../keys/input.js';
+import { InputError, UsageError } from '../shell/input.js';
 
 export type Place = Pick<Row, 'table' | 'key'>;
 

@@ -6,7 +6,7 @@ import { counted, stripControlChars, toText } from '../../../codec/text.js';
 import { errorMessage, OutcomeUnknown } from '../../../errors.js';
 import type { ClientFlags } from '../shell/client-commands.js';
 import { client, keyCommand } from '../shell/client-commands.js';
-import { InputError, UsageError } from '../keys/input.js';
+import { InputError, UsageError } from '../shell/input.js';
 import { writeOutput } from '../shell/output.js';
 import { withProgress } from '../shell/progress.js';
 import { AdminClient } from './admin-client.js';

@@ -10,7 +10,7 @@ import { parseRights } from '../../../node/server/security/rights.js';
 import { pemBlocks, readSecretText } from '../../../node/server/security/secret-text.js';
 import { interruptible } from '../../../node/server/interrupt.js';
 import { parseAddress } from '../../../node/server/listen.js';
-import { InputError, UsageError } from '../keys/input.js';
+import { InputError, UsageError } from '../shell/input.js';
 import { peersOf, positiveInteger } from '../serve/node-options.js';
 
 type Library = typeof import('@peculiar/x509');

@@ -2,13 +2,13 @@
 import type { Command } from 'commander';
 import { validateNodeId } from '../../../../lib/cluster-config.js';
 import type { NodeAnswer, NodeRequest } from '../../../node/replica/protocol.js';
-import { distantConnectMs } from '../../../node/rpc/node-connection.js';
+import { distantConnectMs } from '../../../node/server/node-connection.js';
 import type { Failure } from '../../../node/rpc/protocol.js';
 import { isFailure } from '../../../node/rpc/protocol.js';
 import { validateNodeAddress } from '../../../node/server/listen.js';
 import type { ClientFlags } from '../shell/client-commands.js';
 import { client, tlsOf, withCluster, withClusterOf } from '../shell/client-commands.js';
-import { UsageError } from '../keys/input.js';
+import { UsageError } from '../shell/input.js';
 import type { Outcome } from '../shell/output.js';
 import {
   announceWait,

@@ -6,10 +6,10 @@ import * as v from 'valibot';
 import { errorMessage } from '../../../errors.js';
 import type { DialTls } from '../../../network/websocket/options.js';
 import { loginPath } from '../../../node/server/security/login.js';
-import { distantConnectMs } from '../../../node/rpc/node-connection.js';
+import { distantConnectMs } from '../../../node/server/node-connection.js';
 import type { ClientFlags } from '../shell/client-commands.js';
 import { client, tlsOf } from '../shell/client-commands.js';
-import { InputError, UsageError } from '../keys/input.js';
+import { InputError, UsageError } from '../shell/input.js';
 import { announceWait } from '../shell/output.js';
 
 const answerSchema = v.partial(

@@ -3,7 +3,7 @@ import { styleText } from 'node:util';
 import { defer, fromEvent, lastValueFrom, merge, repeat, takeUntil, tap } from 'rxjs';
 import type { NodeId } from '../../../../lib/position.js';
 import type { DialTls } from '../../../network/websocket/options.js';
-import { distantConnectMs, isAccessFault } from '../../../node/rpc/node-connection.js';
+import { distantConnectMs, isAccessFault } from '../../../node/server/node-connection.js';
 import { isOlder, oldestRelease, release } from '../../../node/replica/formats.js';
 import type { PendingWork } from '../../../node/replica/node-status.js';
 import type { NodeStatus } from '../../../node/replica/protocol.js';

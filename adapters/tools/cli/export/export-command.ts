@@ -5,7 +5,7 @@ import { exportRecords } from '../app/export.js';
 import { rawHelp } from '../app/find-app.js';
 import { keyCommand } from '../shell/client-commands.js';
 import { writeExport } from './export-output.js';
-import { UsageError } from '../keys/input.js';
+import { UsageError } from '../shell/input.js';
 import { toJson } from '../keys/json.js';
 import { addPastOptions, parseMoment } from '../past/flags.js';
 import { isFileName, requireOutside } from '../past/output-path.js';

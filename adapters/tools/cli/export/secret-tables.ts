@@ -1,6 +1,6 @@
 /** Keeps the secret tables that a command has not asked for out of its output. */
 import { timersTable } from '../../../data/app/data/layout.js';
-import { toKey } from '../../../data/store/index.js';
+import { toKey } from '../../../data/store/internal.js';
 import type { JsonBytes } from '../keys/json.js';
 import { jsonBytes } from '../keys/json.js';
 import { printNote } from '../past/flags.js';

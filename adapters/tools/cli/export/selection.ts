@@ -1,6 +1,6 @@
 /** Which records an export has, and where it goes. */
 import { InvalidArgumentError } from 'commander';
-import { UsageError } from '../keys/input.js';
+import { UsageError } from '../shell/input.js';
 import { isFileName } from '../past/output-path.js';
 import type { SecretFlags } from './secret-tables.js';
 

@@ -3,7 +3,7 @@ import type { Info, Options } from 'csv-parse';
 import { Parser } from 'csv-parse';
 import { parse } from 'csv-parse/sync';
 import { maxJsonBytes } from '../../../data/key-value/json-text.js';
-import { InputError } from '../keys/input.js';
+import { InputError } from '../shell/input.js';
 import { utf8Text } from './encoding.js';
 import { foldCase } from './letter-case.js';
 import type { Position } from './position.js';

@@ -1,7 +1,7 @@
 /** Turns a file of rows into UTF-8. */
 import { isUtf8 } from 'node:buffer';
-import { asUtf8, withHead } from '../../../codec/file-text.js';
-import { InputError } from '../keys/input.js';
+import { asUtf8, withHead } from '../../../node/server/file-text.js';
+import { InputError } from '../shell/input.js';
 
 /** The header of a CSV file must fit. */
 const headBytes = 64 << 10;

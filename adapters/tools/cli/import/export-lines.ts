@@ -1,9 +1,9 @@
 /** Reads the lines that `export` writes for an app. */
 import * as v from 'valibot';
 import { fromTagged, requireRoom } from '../../../data/app/admin/record-text.js';
-import { maxValueBytes } from '../../../data/store/index.js';
+import { maxValueBytes } from '../../../data/store/internal.js';
 import { readJson } from '../app/text.js';
-import { InputError } from '../keys/input.js';
+import { InputError } from '../shell/input.js';
 import { readLines } from '../shell/lines.js';
 import type { FileRow, KeyedRecord } from './file-row.js';
 import type { Position } from './position.js';

@@ -8,7 +8,7 @@ import { keyCommand } from '../shell/client-commands.js';
 import { form, Import } from './keys.js';
 import { addRowFlags, pairsOf, rowFlagsOf } from './row-flags.js';
 import { runImport } from './run.js';
-import { UsageError } from '../keys/input.js';
+import { UsageError } from '../shell/input.js';
 import { withStore } from '../keys/store.js';
 
 const help = `

@@ -6,8 +6,8 @@
 import { requireRoom } from '../../../data/app/admin/record-text.js';
 import type { Fields } from '../../../data/app/data/rows.js';
 import { maxJsonBytes } from '../../../data/key-value/json-text.js';
-import { maxValueBytes } from '../../../data/store/index.js';
-import { InputError } from '../keys/input.js';
+import { maxValueBytes } from '../../../data/store/internal.js';
+import { InputError } from '../shell/input.js';
 import { utf8Text } from './encoding.js';
 import type { Position } from './position.js';
 import type { RecordRoom } from './record-room.js';

@@ -3,15 +3,15 @@
  * key that the client may not write stops the import, also with `--missing`.
  */
 import * as v from 'valibot';
-import { asUtf8 } from '../../../codec/file-text.js';
+import { asUtf8 } from '../../../node/server/file-text.js';
 import { stripControlChars } from '../../../codec/text.js';
 import { errorMessage } from '../../../errors.js';
 import { TooLarge } from '../../../data/key-value/input.js';
 import { parseJson } from '../../../data/key-value/json-text.js';
 import { TypedTransactions } from '../../../data/key-value/typed-transactions.js';
-import { limits, validateTransaction } from '../../../data/store/index.js';
+import { limits, validateTransaction } from '../../../data/store/internal.js';
 import { leftCount } from '../app/text.js';
-import { InputError } from '../keys/input.js';
+import { InputError } from '../shell/input.js';
 import { jsonBytes, toJson, toText } from '../keys/json.js';
 import type { RawLine } from '../shell/lines.js';
 import { readLines } from '../shell/lines.js';

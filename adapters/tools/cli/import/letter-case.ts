@@ -3,7 +3,7 @@
  * letter case. The import uses the match only for a file that it would refuse as written: `NOTE`
  * can also be an unknown field to keep, and `ID` a key that the record does not store.
  */
-import { InputError } from '../keys/input.js';
+import { InputError } from '../shell/input.js';
 import type { RowFlags } from './row-flags.js';
 import { quoted } from './scalars.js';
 import type { Shape } from './shape.js';

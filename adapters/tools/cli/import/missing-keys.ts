@@ -1,6 +1,6 @@
 /** What `import --missing` does with a batch for a store. */
 import { NotApplied } from '../../../errors.js';
-import { limits, toKey } from '../../../data/store/index.js';
+import { limits, toKey } from '../../../data/store/internal.js';
 import type { JsonBytes } from '../keys/json.js';
 import { jsonBytes } from '../keys/json.js';
 import type { JsonStore } from '../keys/store.js';

@@ -3,7 +3,7 @@ import type { JsonSchema } from '../../../data/app/model/json-schema.js';
 import type { Fields } from '../../../data/app/data/rows.js';
 import { fieldOf } from '../../../data/app/data/rows.js';
 import { errorMessage } from '../../../errors.js';
-import { InputError } from '../keys/input.js';
+import { InputError } from '../shell/input.js';
 import type { Cell, Cells } from './csv-rows.js';
 import { csvRows, dialectOf } from './csv-rows.js';
 import { openUtf8 } from './encoding.js';

@@ -1,6 +1,6 @@
 /** Refuses a row that can't fit a record, before its values fill the heap. */
-import { maxValueBytes } from '../../../data/store/index.js';
-import { InputError } from '../keys/input.js';
+import { maxValueBytes } from '../../../data/store/internal.js';
+import { InputError } from '../shell/input.js';
 
 /** Has room for the largest record with the longest key. */
 const maxBytes = maxValueBytes + (128 << 10);

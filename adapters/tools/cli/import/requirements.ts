@@ -1,7 +1,7 @@
 /** Refuses the lines of an import that would repeat or misread the past. */
 import type { TableSummary } from '../../../data/app/admin/reads.js';
 import type { TriggerMode } from '../../../data/app/model/migration.js';
-import { InputError } from '../keys/input.js';
+import { InputError } from '../shell/input.js';
 import type { ExportedRecord } from './export-lines.js';
 
 /** For each table, the last migration that the operator vouches for. */

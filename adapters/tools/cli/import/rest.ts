@@ -3,7 +3,7 @@ import { counted } from '../../../codec/text.js';
 import { errorMessage, OutcomeUnknown } from '../../../errors.js';
 import type { Write } from '../../../node/server/output-file.js';
 import { writeOutputFile } from '../../../node/server/output-file.js';
-import { InputError } from '../keys/input.js';
+import { InputError } from '../shell/input.js';
 
 export interface MissingOptions {
   /** Leaves existing records alone, and goes on after a refused line. */

@@ -1,7 +1,7 @@
 /** The options with which `import` reads plain rows. Each names columns as the file does. */
 import type { Command } from 'commander';
 import { InvalidArgumentError, Option } from 'commander';
-import { UsageError } from '../keys/input.js';
+import { UsageError } from '../shell/input.js';
 import { offsetMsOf } from './scalars.js';
 import { isNamedZone } from './zones.js';
 

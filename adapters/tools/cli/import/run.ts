@@ -1,7 +1,7 @@
 /** Runs the import of a file, and prints its progress and its result. */
 import { realpath, stat } from 'node:fs/promises';
 import { isStandardOutput } from '../../../node/server/output-file.js';
-import { UsageError } from '../keys/input.js';
+import { UsageError } from '../shell/input.js';
 import { openInput } from '../shell/lines.js';
 import { printNote } from '../past/flags.js';
 import { withProgress } from '../shell/progress.js';

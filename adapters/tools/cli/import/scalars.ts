@@ -1,6 +1,6 @@
 /** Reads numbers, times and the like from text. A refusal is an InputError with a remedy. */
 import { toJson } from '../../../codec/text.js';
-import { InputError } from '../keys/input.js';
+import { InputError } from '../shell/input.js';
 import { dateInZone, isNamedZone } from './zones.js';
 
 export type DecimalMark = '.' | ',';

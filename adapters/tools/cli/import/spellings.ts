@@ -2,7 +2,7 @@
  * Reads 04/03/2030 and 1,234 as other values of the file prove: 25/03/2030 in the same column, or
  * 12,5 in any column. A value that nothing settles is refused.
  */
-import { InputError } from '../keys/input.js';
+import { InputError } from '../shell/input.js';
 import { splitAmount, withLeadingMinus } from './currencies.js';
 import { lookAheadText } from './look-ahead.js';
 import type { Position } from './position.js';

@@ -2,7 +2,7 @@
 import { fromTagged, maxDepth, tagExamples } from '../../../data/app/admin/record-text.js';
 import type { Fields } from '../../../data/app/data/rows.js';
 import { fieldOf } from '../../../data/app/data/rows.js';
-import { InputError } from '../keys/input.js';
+import { InputError } from '../shell/input.js';
 import type { Cell } from './csv-rows.js';
 import { parseExactly } from './json-rows.js';
 import { RecordRoom } from './record-room.js';

@@ -6,7 +6,7 @@ import { rawHelp } from '../app/find-app.js';
 import type { ListFlags } from '../app/records.js';
 import { listRecords } from '../app/records.js';
 import { keyCommand } from '../shell/client-commands.js';
-import { parsePrefix } from './input.js';
+import { parsePrefix } from '../shell/input.js';
 import type { JsonBytes } from './json.js';
 import { toJson, toText } from './json.js';
 import { positiveInteger } from '../serve/node-options.js';

@@ -2,12 +2,12 @@
 import type { Command } from 'commander';
 import { errorMessage } from '../../../errors.js';
 import { TooLarge } from '../../../data/key-value/input.js';
-import { textOf } from '../../../codec/file-text.js';
+import { textOf } from '../../../node/server/file-text.js';
 import { maxJsonBytes, parseJson } from '../../../data/key-value/json-text.js';
 import type { TransactionRequest } from '../../../data/key-value/typed-transactions.js';
 import type { ClientFlags } from '../shell/client-commands.js';
 import { keyCommand } from '../shell/client-commands.js';
-import { InputError, readAll } from './input.js';
+import { InputError, readAll } from '../shell/input.js';
 import type { JsonBytes } from './json.js';
 import { toJson } from './json.js';
 import { openInput } from '../shell/lines.js';

@@ -1,14 +1,14 @@
 /** The command `watch`: prints a line for each change. */
 import type { LogIndex } from '../../../../lib/position.js';
 import type { NamedAnswer, WatchRequest } from '../../../data/key-value/protocol.js';
-import { nodeDialer, nodeTimeouts } from '../../../node/rpc/node-connection.js';
+import { nodeDialer, nodeTimeouts } from '../../../node/server/node-connection.js';
 import type { Lost } from '../../../data/key-value/watch-client.js';
 import { watchThroughReconnects } from '../../../data/key-value/watch-client.js';
 import { watchRequest } from '../../../data/key-value/watch-request.js';
-import type { KeyChange } from '../../../data/store/index.js';
+import type { KeyChange } from '../../../data/store/internal.js';
 import type { ClientFlags } from '../shell/client-commands.js';
 import { client, tlsOf } from '../shell/client-commands.js';
-import { InputError, UsageError, keyOf } from './input.js';
+import { InputError, UsageError, keyOf } from '../shell/input.js';
 import { jsonBytes, toJson } from './json.js';
 import { announceWait, flushAndExit } from '../shell/output.js';
 import { stripControlChars, printable, printableWord } from '../../../codec/text.js';

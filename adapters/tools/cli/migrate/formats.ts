@@ -4,7 +4,7 @@ import { textCodec } from '../../../codec/values.js';
 import type { LogItem } from '../../../node/replica/requests/command-log.js';
 import { memberAddressOf, packBatch } from '../../../node/replica/requests/command-log.js';
 import { packHead } from '../../../node/replica/state/snapshot-head.js';
-import { encodeCommand, readLength } from '../../../data/store/index.js';
+import { encodeCommand, readLength } from '../../../data/store/internal.js';
 
 type Bytes = Uint8Array;
 

@@ -2,7 +2,6 @@
  * `rxraft migrate`: converts LevelDB folders. The general help does not list it, because a node
  * that finds such a folder names the command.
  */
-import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { Option } from 'commander';
 import { errorMessage } from '../../../errors.js';
@@ -23,10 +22,8 @@ export function addMigrateCommand(program: Command): void {
       new Option('--kind <kind>', 'what wrote it, if an error asks for that').choices(kinds),
     )
     .action(async ({ data, kind }: Flags) => {
-      const { migrate, nodeFolders } = await import('./migrate.js');
-      const { noData } = await import('../../../node/server/new-cluster.js');
-      const folders = data === '' ? [] : await nodeFolders(resolve(data));
-      if (folders.length === 0) throw noData(data);
+      const { migrate, requireFolders } = await import('./migrate.js');
+      const folders = await requireFolders(data);
       const faults: string[] = [];
       for (const folder of folders) {
         try {

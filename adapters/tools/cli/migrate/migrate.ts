@@ -7,7 +7,8 @@
  */
 import { constants, existsSync, lstatSync } from 'node:fs';
 import { copyFile, open, readdir, rm, rmdir, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
+import { noData } from '../../../node/server/new-cluster.js';
 import { ownerOf } from '../../../storage/disk/disk-store.js';
 import {
   hasDiskStore,
@@ -19,7 +20,7 @@ import {
 } from '../../../storage/disk/first-release.js';
 import { lockFolder } from '../../../storage/disk/folder-lock.js';
 import { makeFolder, syncFolder } from '../../../storage/disk/folder.js';
-import { changeOwner, stablePath } from '../../../storage/disk/ownership.js';
+import { changeOwner, stablePath } from '../shell/ownership.js';
 import { hasCode, isIncidental, renameFile } from '../../../storage/disk/system.js';
 import type { Identity } from '../../../storage/records.js';
 import { StoreError } from '../../../storage/store.js';
@@ -38,7 +39,7 @@ export interface Migrated extends Identity {
 const levelFile = /^(LOCK|LOG(\.old)?|MANIFEST-\d+|\d+\.(log|ldb|sst|dbtmp))$/;
 
 /** The folder itself if it is a node's, or else the folders of nodes in it. */
-export async function nodeFolders(folder: string): Promise<string[]> {
+async function nodeFolders(folder: string): Promise<string[]> {
   const isOfNode = (names: readonly string[]): boolean =>
     names.some(
       (name) => name === migrationPart || /^(CURRENT|acknowledged|MANIFEST-\d+)$/.test(name),
@@ -49,6 +50,13 @@ export async function nodeFolders(folder: string): Promise<string[]> {
   for (const name of names.filter((each) => !isIncidental(each))) {
     if (isOfNode(await namesIn(join(folder, name)))) folders.push(join(folder, name));
   }
+  return folders;
+}
+
+/** Rejects if `--data` names no folder of a node. */
+export async function requireFolders(data: string): Promise<string[]> {
+  const folders = data === '' ? [] : await nodeFolders(resolve(data));
+  if (folders.length === 0) throw noData(data);
   return folders;
 }
 

@@ -3,10 +3,10 @@
  * lines wait in a spool, so a damaged file or a migration stops the export before its first line.
  */
 import { keyOfText, ownKeys, timersTable } from '../../../data/app/data/layout.js';
-import type { ChangeReader, Point, Write } from '../../../data/archive/index.js';
-import { describeChanges, withChanges, withPast } from '../../../data/archive/index.js';
+import type { ChangeReader, Point, Write } from '../../../data/archive/internal.js';
+import { describeChanges, withChanges, withPast } from '../../../data/archive/internal.js';
 import { counted, printable } from '../../../codec/text.js';
-import type { Key, Store, StoredRecord } from '../../../data/store/index.js';
+import type { Key, Store, StoredRecord } from '../../../data/store/internal.js';
 import {
   areKeysOfApp,
   keyBytesOf,
@@ -14,10 +14,10 @@ import {
   toKey,
   valueOf,
   withPrefix,
-} from '../../../data/store/index.js';
+} from '../../../data/store/internal.js';
 import { deletedLineOf } from '../app/text.js';
 import { writeExport } from '../export/export-output.js';
-import { InputError, keyOf, UsageError } from '../keys/input.js';
+import { InputError, keyOf, UsageError } from '../shell/input.js';
 import { jsonBytes, toJson } from '../keys/json.js';
 import { SecretFilter } from '../export/secret-tables.js';
 import type { SelectionFlags } from '../export/selection.js';

@@ -1,10 +1,10 @@
 /** The options `--from` and `--at`, with which a command reads past data instead of a cluster. */
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
-import type { Moment, Past, PastOptions } from '../../../data/archive/index.js';
+import type { Moment, Past, PastOptions } from '../../../data/archive/internal.js';
 import { stripControlChars, stripControlCharsInLines } from '../../../codec/text.js';
 import { interruptible } from '../../../node/server/interrupt.js';
-import { UsageError } from '../keys/input.js';
+import { UsageError } from '../shell/input.js';
 import { abandonOutput } from '../shell/output.js';
 import { withProgress } from '../shell/progress.js';
 
@@ -71,7 +71,7 @@ export async function withPastOf<T>(
   { at, takesAll }: Pick<PastOptions, 'at' | 'takesAll'>,
   use: (past: Past, signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  const { describePoint, withPast } = await import('../../../data/archive/index.js');
+  const { describePoint, withPast } = await import('../../../data/archive/internal.js');
   return whileReading((options, endProgress) =>
     withPast(from, { ...options, at, takesAll }, async (past) => {
       await endProgress();

@@ -4,12 +4,12 @@ import { Option } from 'commander';
 import type { MigrationProgress } from '../../../data/app/data/indexes.js';
 import { ownKeys } from '../../../data/app/data/layout.js';
 import { plainValues } from '../../../data/app/model/users.js';
-import type { ChangeReader, Version } from '../../../data/archive/index.js';
+import type { ChangeReader, Version } from '../../../data/archive/internal.js';
 import { counted, printable } from '../../../codec/text.js';
-import type { Key, Store } from '../../../data/store/index.js';
-import { areKeysOfApp, onlyKey, toBytes, toKey, withPrefix } from '../../../data/store/index.js';
+import type { Key, Store } from '../../../data/store/internal.js';
+import { areKeysOfApp, onlyKey, toBytes, toKey, withPrefix } from '../../../data/store/internal.js';
 import { rawHelp } from '../app/find-app.js';
-import { InputError, keyOf, UsageError } from '../keys/input.js';
+import { InputError, keyOf, UsageError } from '../shell/input.js';
 import { writeOutput } from '../shell/output.js';
 import type { SecretFlags } from '../export/secret-tables.js';
 import { SecretFilter, secretsHelp } from '../export/secret-tables.js';
@@ -82,7 +82,7 @@ async function printHistory(name: string | undefined, flags: HistoryFlags): Prom
 /** False: the key has no version. */
 async function printVersions(key: Key, mayBeTable: boolean, flags: HistoryFlags): Promise<boolean> {
   const { from, at } = flags;
-  const { describePoint, readVersions } = await import('../../../data/archive/index.js');
+  const { describePoint, readVersions } = await import('../../../data/archive/internal.js');
   const seen = { versions: 0, faults: 0, isApp: false };
   const onVersion = async (version: Version): Promise<void> => {
     if (version.type === 'gap') {
@@ -116,7 +116,7 @@ async function printVersions(key: Key, mayBeTable: boolean, flags: HistoryFlags)
 
 async function printChanges(start: Key, flags: HistoryFlags): Promise<void> {
   const { from, since, at } = flags;
-  const { describeChanges, withChanges } = await import('../../../data/archive/index.js');
+  const { describeChanges, withChanges } = await import('../../../data/archive/internal.js');
   const isPrefix = ({ keys }: Store): boolean =>
     flags.prefix !== undefined || (!flags.hex && start.endsWith('/') && areKeysOfApp(keys));
   const { newestSecretTables } = await import('./records.js');

@@ -4,9 +4,9 @@ import { recordText } from '../../../data/app/admin/record-text.js';
 import type { MigrationProgress } from '../../../data/app/data/indexes.js';
 import { textOfKey, timersTable } from '../../../data/app/data/layout.js';
 import { plainValues } from '../../../data/app/model/users.js';
-import type { Point } from '../../../data/archive/index.js';
-import type { Key } from '../../../data/store/index.js';
-import { toBytes } from '../../../data/store/index.js';
+import type { Point } from '../../../data/archive/internal.js';
+import type { Key } from '../../../data/store/internal.js';
+import { toBytes } from '../../../data/store/internal.js';
 import { migratedField } from '../app/text.js';
 import { jsonBytes, toJson, toText } from '../keys/json.js';
 

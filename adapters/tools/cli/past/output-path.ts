@@ -2,7 +2,7 @@
 import { readlink, realpath } from 'node:fs/promises';
 import { basename, dirname, join, resolve, sep } from 'node:path';
 import { isStandardOutput } from '../../../node/server/output-file.js';
-import { UsageError } from '../keys/input.js';
+import { UsageError } from '../shell/input.js';
 
 /** As in Linux. */
 const maxLinks = 40;

@@ -3,8 +3,8 @@ import { decodeRecord } from '../../../data/app/data/app-state.js';
 import type { MigrationProgress } from '../../../data/app/data/indexes.js';
 import { ownKeys } from '../../../data/app/data/layout.js';
 import { plainValues } from '../../../data/app/model/users.js';
-import type { Change, Key, Records } from '../../../data/store/index.js';
-import { keyOf, withPrefix } from '../../../data/store/index.js';
+import type { Change, Key, Records } from '../../../data/store/internal.js';
+import { keyOf, withPrefix } from '../../../data/store/internal.js';
 
 export class PastProgress {
   readonly byTable = new Map<string, MigrationProgress>();

@@ -2,13 +2,13 @@
 import { setImmediate } from 'node:timers/promises';
 import { asyncScheduler, NEVER, noop } from 'rxjs';
 import { ensure } from '../../../../lib/invariant.js';
-import type { Past } from '../../../data/archive/index.js';
+import type { Past } from '../../../data/archive/internal.js';
 import type { Transport } from '../../../data/key-value/methods.js';
 import { storeMethods } from '../../../data/key-value/methods.js';
 import type { Request, StoreAnswer } from '../../../data/key-value/protocol.js';
 import { toNodeRequest, toStoreAnswer } from '../../../data/key-value/protocol.js';
 import { keyQueries } from '../../../data/key-value/reads.js';
-import type { Store } from '../../../data/store/index.js';
+import type { Store } from '../../../data/store/internal.js';
 import { isApp } from '../app/find-app.js';
 import type { RecordReader } from '../app/reader.js';
 import { liveRecords } from '../app/reader.js';

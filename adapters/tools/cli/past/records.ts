@@ -19,9 +19,9 @@ import { keyOfText, ownKeys, textOfKey, timersTable } from '../../../data/app/da
 import { withTimers } from '../../../data/app/data/secrets.js';
 import { decodeTriggers } from '../../../data/app/data/triggers.js';
 import { AppError } from '../../../data/app/wire/errors.js';
-import { withPast } from '../../../data/archive/index.js';
+import { withPast } from '../../../data/archive/internal.js';
 import { errorMessage } from '../../../errors.js';
-import type { Range, Records, StoredRecord } from '../../../data/store/index.js';
+import type { Range, Records, StoredRecord } from '../../../data/store/internal.js';
 import {
   allKeys,
   areKeysOfApp,
@@ -30,10 +30,10 @@ import {
   keyOf,
   revisionOf,
   withPrefix,
-} from '../../../data/store/index.js';
+} from '../../../data/store/internal.js';
 import type { RecordReader } from '../app/reader.js';
 import type { Place } from '../app/text.js';
-import { InputError } from '../keys/input.js';
+import { InputError } from '../shell/input.js';
 import { loginTables } from '../export/secret-tables.js';
 import type { Selection } from '../export/selection.js';
 import { prefixesOf } from '../export/selection.js';

@@ -3,10 +3,10 @@ import { decodeRecord } from '../../../data/app/data/app-state.js';
 import type { MigrationProgress } from '../../../data/app/data/indexes.js';
 import { ownKeys } from '../../../data/app/data/layout.js';
 import { passedMigrations } from '../../../data/app/leader/migrations/migration-progress.js';
-import type { Records } from '../../../data/store/index.js';
+import type { Records } from '../../../data/store/internal.js';
 import type { Place } from '../app/text.js';
 import { pathOf } from '../app/text.js';
-import { InputError } from '../keys/input.js';
+import { InputError } from '../shell/input.js';
 import { PastProgress } from './progress.js';
 
 interface Deletion extends Place {

@@ -4,7 +4,7 @@ import { appendFile, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { errorMessage } from '../../../errors.js';
-import { InputError } from '../keys/input.js';
+import { InputError } from '../shell/input.js';
 
 /** Of all groups together. */
 const maxBufferedLength = 256 << 10;

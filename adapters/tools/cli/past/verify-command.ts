@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { stripControlChars } from '../../../codec/text.js';
 import { verifyBackup } from '../../../node/server/backup.js';
 import { describe } from '../restore/new-cluster.js';
-import { InputError, UsageError } from '../keys/input.js';
+import { InputError, UsageError } from '../shell/input.js';
 import { writeOutput } from '../shell/output.js';
 import type { PastFlags } from './flags.js';
 import { fromHelp, parseSource, whileReading } from './flags.js';
@@ -43,7 +43,7 @@ async function verifyFile(path: string): Promise<void> {
 }
 
 async function verifyFolder(folder: string): Promise<void> {
-  const { describePoint, verifySource } = await import('../../../data/archive/index.js');
+  const { describePoint, verifySource } = await import('../../../data/archive/internal.js');
   const reports = await whileReading((options) => verifySource(folder, options));
   for (const { path, covered, notes, gaps, faults } of reports) {
     const sound = gaps.length > 0 ? 'intact, with gaps' : 'complete';

@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url';
 import type { App } from '../../../data/app/model/define.js';
 import { rehearsalVariable } from '../../../data/app/admin/rehearsal-flag.js';
 import { errorMessage } from '../../../errors.js';
-import { InputError, UsageError } from '../keys/input.js';
+import { InputError, UsageError } from '../shell/input.js';
 
 type Exports = Readonly<Record<string, unknown>>;
 

@@ -1,29 +1,20 @@
 /** The commands for the loss of data: on one node, on a majority, or on all. */
 import { existsSync } from 'node:fs';
-import { join, resolve } from 'node:path';
-import { createInterface } from 'node:readline';
-import type { Readable } from 'node:stream';
+import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
-import { uniqueNodes } from '../../../../lib/cluster-config.js';
 import type { LogIndex } from '../../../../lib/position.js';
-import { isCommandOfApp, isSnapshotOfApp } from '../../../data/store/index.js';
-import { unpackBatch } from '../../../node/replica/requests/command-log.js';
 import { BackupError, receiveBackup } from '../../../node/server/backup.js';
-import type { StoppedNode } from '../../../node/server/new-cluster.js';
 import { maxAfterIndex } from '../../../node/server/start-position.js';
-import { stripControlChars, table } from '../../../codec/text.js';
 import type { ClientFlags } from '../shell/client-commands.js';
 import { client, tlsOf } from '../shell/client-commands.js';
-import { InputError, UsageError } from '../keys/input.js';
+import { UsageError } from '../shell/input.js';
 import { announceWait } from '../shell/output.js';
-import { recordsFileName } from '../../../storage/disk/records-file.js';
-import { StoreError } from '../../../storage/store.js';
 import { interruptible } from '../../../node/server/interrupt.js';
 import { isStandardOutput, isStream } from '../../../node/server/output-file.js';
 import { atHelp, fromHelp, parseMoment, parseSource } from '../past/flags.js';
 import type { NewClusterFlags } from './new-cluster.js';
-import { describe, heldText, nameOf, stepsOfApp, stepsOfStore } from './new-cluster.js';
+import { describe } from './new-cluster.js';
 import type { RestoreFlags } from './restore.js';
 
 const backupHelp = `
@@ -108,7 +99,7 @@ export function addBackupCommands(program: Command): void {
     .requiredOption('--data <folder>', 'folder of the node; its files are kept in a subfolder')
     .addHelpText('after', `\n${kindsOfResync}`)
     .action(async ({ data }: { readonly data: string }) => {
-      const { setDataAside } = await import('../../../node/server/resync.js');
+      const { setDataAside } = await import('./resync.js');
       await interruptible(async () => {
         const { copy, kind } = await setDataAside(resolve(data));
         if (kind === 'unknown') process.stdout.write(`${kindsOfResync}\n`);
@@ -132,6 +123,7 @@ export function addBackupCommands(program: Command): void {
     .option('--yes', 'do not ask for a confirmation')
     .addHelpText('after', recoverHelp)
     .action(async (flags: NewClusterFlags & { readonly yes?: true }) => {
+      const { recover } = await import('./recover.js');
       await interruptible((signal) => recover(flags, flags.yes === true, signal));
     });
 }
@@ -150,76 +142,4 @@ function newCluster(program: Command, name: string, description: string): Comman
     .requiredOption('--data <folder>', 'folder for the data of the node')
     .option('--cluster <name>', 'name of the new cluster (default: a random one)')
     .option('--after-index <index>', 'begin the log after this index at least', parseAfterIndex);
-}
-
-async function recover(
-  flags: NewClusterFlags,
-  isConfirmed: boolean,
-  signal: AbortSignal,
-): Promise<void> {
-  const folder = resolve(flags.data);
-  const { requireReplica, withStoppedNode } = await import('../../../node/server/new-cluster.js');
-  const { isOfNodeWithPort, unprovenText } = await import('../../../node/server/folder-kind.js');
-  const { planRecovery } = await import('../../../node/server/recovery.js');
-  await withStoppedNode(folder, async (node) => {
-    const kind = await requireReplica(folder, node);
-    // Only a node with a port completes the recovery.
-    if (!(await isOfNodeWithPort(folder, kind, node.state))) {
-      throw new StoreError('foreign', folder, unprovenText);
-    }
-    const cluster = nameOf(flags, node.cluster);
-    signal.throwIfAborted();
-    process.stdout.write(warning(folder, node));
-    if (!isConfirmed && !(await isYes(process.stdin, signal))) {
-      throw new InputError('nothing was changed');
-    }
-    const { id } = node;
-    const isApp = await hasRunApp(node);
-    const onDisk = existsSync(join(folder, recordsFileName));
-    const copy = await planRecovery(folder, { cluster, afterIndex: flags.afterIndex });
-    const kept = `The old files are in ${copy}: delete them when the new cluster works.`;
-    const steps = (isApp ? stepsOfApp : stepsOfStore)(folder, cluster, id, onDisk);
-    process.stdout.write(`${kept}\n${steps}${isApp ? heldText : ''}`);
-  });
-}
-
-async function hasRunApp({ state }: StoppedNode): Promise<boolean> {
-  for await (const { entry } of state.entries) {
-    const items = entry.type === 'command' ? unpackBatch(entry.command) : [];
-    if (items.some((item) => 'command' in item && isCommandOfApp(item.command))) return true;
-  }
-  return isSnapshotOfApp(state.pieces);
-}
-
-function warning(folder: string, { id, cluster, last, config, writtenAt }: StoppedNode): string {
-  const rows = [
-    ['  node', id],
-    ['  cluster', cluster],
-    ['  voters', uniqueNodes({ ...config, nonVoters: [] }).join(', ')],
-    ['  last entry', `${last.index}, of term ${last.term}`],
-    ['  written', writtenAt.toISOString()],
-  ];
-  return `${folder} has this data:
-
-${table(rows.map((row) => row.map(stripControlChars)))}
-
-Go on only if half of the voters or more are lost for good. If they can run, start them instead.
-All writes that are not in this folder will be lost, even acknowledged ones. If several folders
-are left, recover the one whose last entry has the highest term, and of those the highest index.
-The node becomes a new cluster of one. Other members can't join that with their old data.
-
-`;
-}
-
-/** Asks on a terminal. Throws a UsageError if there is none. */
-export async function isYes(
-  input: Readable & { readonly isTTY?: boolean },
-  signal?: AbortSignal,
-): Promise<boolean> {
-  if (input.isTTY !== true) {
-    throw new UsageError('nothing was changed: to go on, use a terminal, or add --yes');
-  }
-  process.stdout.write('Type yes to go on: ');
-  for await (const line of createInterface({ input, signal })) return line.trim() === 'yes';
-  return false;
 }

@@ -4,7 +4,7 @@ import type { LogIndex, NodeId } from '../../../../lib/position.js';
 import { stripControlChars } from '../../../codec/text.js';
 import { maxNameLength } from '../../../network/network.js';
 import type { BackupHead } from '../../../node/server/backup.js';
-import { UsageError } from '../keys/input.js';
+import { UsageError } from '../shell/input.js';
 
 export interface NewClusterFlags {
   readonly data: string;

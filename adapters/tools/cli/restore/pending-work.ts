@@ -3,8 +3,8 @@ import { timersTable } from '../../../data/app/data/layout.js';
 import type { Timer } from '../../../data/app/leader/commands/context.js';
 import { plainValues } from '../../../data/app/model/users.js';
 import { stripControlChars, table } from '../../../codec/text.js';
-import type { Pieces } from '../../../node/replica/index.js';
-import { scanSnapshot, valueOf, withPrefix } from '../../../data/store/index.js';
+import type { Pieces } from '../../../node/replica/internal.js';
+import { scanSnapshot, valueOf, withPrefix } from '../../../data/store/internal.js';
 
 /** The work of one kind and name. */
 interface Group {

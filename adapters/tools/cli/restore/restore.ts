@@ -4,17 +4,17 @@ import { dirname, resolve } from 'node:path';
 import { validateNodeId } from '../../../../lib/cluster-config.js';
 import type { NodeId } from '../../../../lib/position.js';
 import { withHold } from '../../../data/app/data/work.js';
-import type { Moment } from '../../../data/archive/index.js';
+import type { Moment } from '../../../data/archive/internal.js';
 import { stripControlChars } from '../../../codec/text.js';
-import type { Pieces } from '../../../node/replica/index.js';
+import type { Pieces } from '../../../node/replica/internal.js';
 import { verifyBackup, withBackup } from '../../../node/server/backup.js';
 import { interruptible } from '../../../node/server/interrupt.js';
 import { clearInterrupted, writeNewCluster } from '../../../node/server/new-cluster.js';
 import type { SourcePosition } from '../../../node/server/start-position.js';
 import { isRecordsFile, removeRecordsFile } from '../../../storage/disk/records-file.js';
 import { isIncidental } from '../../../storage/disk/system.js';
-import { isSnapshotOfApp } from '../../../data/store/index.js';
-import { InputError, UsageError } from '../keys/input.js';
+import { isSnapshotOfApp } from '../../../data/store/internal.js';
+import { InputError, UsageError } from '../shell/input.js';
 import { withPastOf } from '../past/flags.js';
 import type { NewClusterFlags } from './new-cluster.js';
 import { describe, heldText, nameOf, stepsOfApp, stepsOfStore } from './new-cluster.js';
@@ -100,7 +100,7 @@ async function withReplayed(
   at: Moment | undefined,
   use: (data: Data) => Promise<void>,
 ): Promise<void> {
-  const { describePoint } = await import('../../../data/archive/index.js');
+  const { describePoint } = await import('../../../data/archive/internal.js');
   // The lost nodes may have committed the entries that this one has not.
   await withPastOf(path, { at, takesAll: at === undefined }, (past, signal) => {
     const { cluster, point, position, isApp } = past;

@@ -9,8 +9,8 @@ import { maxVoters } from '../../../node/replica/protocol.js';
 import { isLoopback } from '../../../node/rpc/address.js';
 import { validateAllowedHost, validateAllowedOrigin } from '../../../node/server/access.js';
 import { parseAddress, validateAddress, validateNodeAddress } from '../../../node/server/listen.js';
-import { UsageError } from '../keys/input.js';
-import type { KeyValueNodeOptions } from '../../../data/key-value/node.js';
+import { UsageError } from '../shell/input.js';
+import type { KeyValueNodeOptions } from '../../../data/key-value/server/node.js';
 
 export type Members = Readonly<Record<NodeId, string>>;
 

@@ -1,8 +1,8 @@
 /** Runs a node as a process: signals stop it, and it reports events as lines or IPC messages. */
 import { fromEvent, merge, ReplaySubject, take } from 'rxjs';
 import { patienceAdvice, patienceText } from '../../../clock/patience-warning.js';
-import type { KeyValueEvent, KeyValueNodeOptions } from '../../../data/key-value/node.js';
-import { runNode } from '../../../data/key-value/node.js';
+import type { KeyValueEvent, KeyValueNodeOptions } from '../../../data/key-value/server/node.js';
+import { runNode } from '../../../data/key-value/server/node.js';
 import { timingOf } from '../../../node/replica/timing.js';
 import { describeEvent } from '../../../node/server/events.js';
 import { timeoutOption } from '../../../node/server/monitoring/verdict.js';

@@ -25,7 +25,7 @@ import type { RelayEvent } from '../../../node/relay/events.js';
 import type { RelayOptions } from '../../../node/relay/options.js';
 import { defaultLimits, defaultListen } from '../../../node/relay/options.js';
 import { isLoopback } from '../../../node/rpc/address.js';
-import { UsageError } from '../keys/input.js';
+import { UsageError } from '../shell/input.js';
 
 interface RelayFlags {
   readonly listen: string;

@@ -22,7 +22,7 @@ import type { ChildEvent } from './child-process.js';
 import { child, Processes } from './child-process.js';
 import { pageServer } from './page-server.js';
 import { lineOf } from './node-process.js';
-import type { KeyValueEvent } from '../../../data/key-value/node.js';
+import type { KeyValueEvent } from '../../../data/key-value/server/node.js';
 import { stripControlChars, table } from '../../../codec/text.js';
 
 export interface StartOptions {

@@ -1,8 +1,8 @@
 /** Reads the lines of a file or a pipe, in bounded memory. */
 import { createReadStream } from 'node:fs';
-import { asUtf8, textOf } from '../../../codec/file-text.js';
+import { asUtf8, textOf } from '../../../node/server/file-text.js';
 import { maxJsonBytes } from '../../../data/key-value/json-text.js';
-import { InputError } from '../keys/input.js';
+import { InputError } from './input.js';
 import { announceWait } from './output.js';
 
 /** `-` is the standard input. The first read opens it, and gets its error. */

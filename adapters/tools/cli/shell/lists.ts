@@ -1,7 +1,7 @@
 /** Accepts lists with commas, spaces or line breaks, and in repeated options. */
 import type { Command, Option } from 'commander';
 import { InvalidArgumentError } from 'commander';
-import { parsePrefix } from '../keys/input.js';
+import { parsePrefix } from './input.js';
 
 /** Two of these lists may be of different clusters, as when a command overrides an alias. */
 const replacing = ['nodes', 'ports'];

@@ -3,7 +3,7 @@ import { constants, lstatSync, openSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { errorMessage } from '../../../errors.js';
-import { changeOwner, stablePath } from '../../../storage/disk/ownership.js';
+import { changeOwner, stablePath } from './ownership.js';
 import { exitCodes } from './output.js';
 
 /** At the exit, gives the new files in the folder of `--data` to the owner of that folder. */

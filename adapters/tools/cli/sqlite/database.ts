@@ -6,7 +6,7 @@ import type { DatabaseSync } from 'node:sqlite';
 import { interruptible } from '../../../node/server/interrupt.js';
 import { isStandardOutput } from '../../../node/server/output-file.js';
 import { fileMode, renameFile, syncFolder } from '../../../storage/disk/system.js';
-import { UsageError } from '../keys/input.js';
+import { UsageError } from '../shell/input.js';
 
 export type Cell = null | number | bigint | string | Uint8Array;
 

@@ -5,7 +5,7 @@ import { timersTable } from '../../../data/app/data/layout.js';
 import { errorMessage } from '../../../errors.js';
 import type { RecordReader } from '../app/reader.js';
 import { recordCount } from '../app/text.js';
-import { UsageError } from '../keys/input.js';
+import { UsageError } from '../shell/input.js';
 import type { JsonBytes } from '../keys/json.js';
 import { jsonBytes } from '../keys/json.js';
 import { printNote } from '../past/flags.js';

@@ -3,7 +3,7 @@ import { live } from 'lit/directives/live.js';
 import type { TemplateResult } from 'lit/html.js';
 import { html } from 'lit/html.js';
 import { leadersAt } from '../../../node/views/history.js';
-import { keyedList } from '../../../node/views/keyed-list.js';
+import { keyedList } from '../../../node/views/templates/keyed-list.js';
 import { read } from '../lab.js';
 import type { Operation } from '../run/plan.js';
 import { keyPattern, limits, nodesOf } from '../run/plan.js';

@@ -7,7 +7,7 @@ import type { Run, SentMessage } from '../run/history.js';
 import type { Operation, Plan, Step } from '../run/plan.js';
 import { limits, planFault, withoutInvalidSteps, withSteps } from '../run/plan.js';
 import { run } from '../run/run.js';
-import type { RecordedFiles } from '../../../trace/excerpt.js';
+import type { RecordedFiles } from '../excerpt.js';
 import { textOfMessage } from '../../../trace/turn-text.js';
 import type { MessageChange } from '../../../trace/replay.js';
 import { isRecording } from '../../../trace/replay.js';

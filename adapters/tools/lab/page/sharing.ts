@@ -1,6 +1,6 @@
 /** Takes a run away, as a link, a test or a picture, and brings one in, from recordings. */
 import { html, render } from 'lit/html.js';
-import { RecordedFiles } from '../../../trace/excerpt.js';
+import { RecordedFiles } from '../excerpt.js';
 import { testOf, testOfIncident } from '../as-test.js';
 import { incidentAround } from '../incident.js';
 import { scenes } from '../scenes.js';

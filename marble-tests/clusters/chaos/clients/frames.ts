@@ -1,7 +1,7 @@
 /** Requests on one WebSocket connection to one node. */
 import type { Answer, Request } from '../../../../adapters/data/key-value/protocol.js';
 import { nodeProtocol } from '../../../../adapters/node/replica/protocol.js';
-import { connect } from '../../../../adapters/node/rpc/node-connection.js';
+import { connect } from '../../../../adapters/node/server/node-connection.js';
 import type { NodeConnection } from '../../processes/load.js';
 import { askOn, get, put } from '../../processes/load.js';
 import type {

@@ -21,7 +21,7 @@ import { editCall } from '../../../../adapters/data/app/admin/edits.js';
 import type { Target } from '../../../../adapters/data/app/client/api.js';
 import { targetOf } from '../../../../adapters/data/app/client/api.js';
 import type { TaskContext } from '../../../../adapters/data/app/index.js';
-import { withPrefix } from '../../../../adapters/data/store/index.js';
+import { withPrefix } from '../../../../adapters/data/store/internal.js';
 import { app, command, disksOf, procedures, startJournal, task } from '../journal.js';
 import { SteppedCluster } from '../stepped-cluster.js';
 import { timeline } from '../timeline.js';

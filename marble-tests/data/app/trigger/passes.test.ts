@@ -5,7 +5,7 @@ import { migration, triggerState } from '../../../../adapters/data/app/index.js'
 import * as chain from '../../../../adapters/data/app/data/chain.js';
 import { TriggerRegistry } from '../../../../adapters/data/app/data/triggers.js';
 import * as duties from '../../../../adapters/data/app/leader/triggers/trigger-duties.js';
-import { numberBytes, writeNumber } from '../../../../adapters/data/store/index.js';
+import { numberBytes, writeNumber } from '../../../../adapters/data/store/internal.js';
 import { app, query, revenue, Shop, trigger, version } from './shop.js';
 
 const existing = { existing: true };

@@ -4,15 +4,15 @@
  * file to open, so it only gets the tree of pages, as does a store without a node.
  */
 import { vi } from 'vitest';
-import type * as Host from '../../../../adapters/data/key-value/host.js';
-import type { Machine } from '../../../../adapters/node/replica/index.js';
+import type * as Host from '../../../../adapters/data/key-value/server/host.js';
+import type { Machine } from '../../../../adapters/node/replica/internal.js';
 import type * as Files from '../../../../adapters/data/store/disk/file-store.js';
 import { pageLimits } from '../../../../adapters/data/store/disk/pages.js';
 import type * as Clusters from '../../../../adapters/tools/testing/memory-cluster.js';
 
 Object.assign(pageLimits, { cacheBytes: 32 << 10, commitBytes: 256 << 10 });
 
-vi.mock('../../../../adapters/data/key-value/host.js', async (original): Promise<typeof Host> => {
+vi.mock('../../../../adapters/data/key-value/server/host.js', async (original): Promise<typeof Host> => {
   const host = await original<typeof Host>();
   return { ...host, storeSettingsOf: (given) => host.storeSettingsOf({ onDisk: true, ...given }) };
 });

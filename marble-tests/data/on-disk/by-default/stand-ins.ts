@@ -3,7 +3,7 @@ import { expect } from 'vitest';
 import { runningTestScheduler } from '../../../../adapters/clock/diagram-end.js';
 import { PagedRecords } from '../../../../adapters/data/store/disk/paged-records.js';
 import { Pages } from '../../../../adapters/data/store/disk/pages.js';
-import type { createStore, Fields, Store } from '../../../../adapters/data/store/index.js';
+import type { createStore, Fields, Store } from '../../../../adapters/data/store/internal.js';
 import { MemoryFile } from '../../store/memory-file.js';
 
 /** By the store, and by the disk of its node. */

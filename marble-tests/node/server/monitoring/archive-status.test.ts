@@ -8,7 +8,7 @@ import { clusterReport, formatReport } from '../../../../adapters/tools/cli/clus
 import { keyValueMachine } from '../../../../adapters/data/key-value/machine.js';
 import { HostedNode } from '../../../../adapters/node/server/host.js';
 import type { HostOptions } from '../../../../adapters/node/server/options.js';
-import { createStore } from '../../../../adapters/data/store/index.js';
+import { createStore } from '../../../../adapters/data/store/internal.js';
 import { freeAddresses } from '../../../free-addresses.js';
 
 async function seenWith(archiver: HostOptions['archiver']) {

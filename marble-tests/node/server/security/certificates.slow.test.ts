@@ -31,7 +31,7 @@ import type { NodeAnswer, NodeRequest } from '../../../../adapters/node/replica/
 import { nodeProtocol } from '../../../../adapters/node/replica/protocol.js';
 import type { Identity } from '../../../../adapters/node/rpc/identity.js';
 import type { Connection } from '../../../../adapters/node/rpc/connection.js';
-import { connect } from '../../../../adapters/node/rpc/node-connection.js';
+import { connect } from '../../../../adapters/node/server/node-connection.js';
 import type { Failure } from '../../../../adapters/node/rpc/protocol.js';
 import { Certificates } from '../../../../adapters/node/server/security/certificates.js';
 import type { HostEvent } from '../../../../adapters/node/server/events.js';

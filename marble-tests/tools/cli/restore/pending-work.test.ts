@@ -6,9 +6,9 @@ import {
   describeWork,
   pendingWorkIn,
 } from '../../../../adapters/tools/cli/restore/pending-work.js';
-import type { Pieces } from '../../../../adapters/node/replica/index.js';
+import type { Pieces } from '../../../../adapters/node/replica/internal.js';
 import { packHead } from '../../../../adapters/node/replica/state/snapshot-head.js';
-import { allKeys, keyOf, scanSnapshot, Store } from '../../../../adapters/data/store/index.js';
+import { allKeys, keyOf, scanSnapshot, Store } from '../../../../adapters/data/store/internal.js';
 
 function snapshotOf(records: (readonly [string, unknown])[]): Uint8Array[] {
   const store = new Store({ hasTransactions: true });

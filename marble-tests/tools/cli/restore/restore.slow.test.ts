@@ -13,7 +13,7 @@ import { addAppCommands } from '../../../../adapters/tools/cli/app/commands.js';
 import { addBackupCommands } from '../../../../adapters/tools/cli/restore/backup-commands.js';
 import { replica } from '../../../../adapters/node/reducer/replica.js';
 import * as positions from '../../../../adapters/node/server/start-position.js';
-import { revisionAt } from '../../../../adapters/data/store/index.js';
+import { revisionAt } from '../../../../adapters/data/store/internal.js';
 import { app, procedures, task } from '../../../data/app/journal.js';
 import { newFolder, patiently } from '../../../data/app/served.js';
 import { freeAddresses } from '../../../free-addresses.js';

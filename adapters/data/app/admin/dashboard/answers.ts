@@ -1,7 +1,7 @@
 /** Answers the dashboard's requests. Reads use this node's state, and need no leader. */
 import { errorMessage } from '../../../../errors.js';
-import type { AppRequest, PageAnswer } from '../../../../node/server/index.js';
-import { maxAppFrameBytes } from '../../../../node/server/index.js';
+import type { AppRequest, PageAnswer } from '../../../../node/server/internal.js';
+import { maxAppFrameBytes } from '../../../../node/server/internal.js';
 import { AppError } from '../../wire/errors.js';
 import type { Runtime } from '../../run/runtime.js';
 import type { Admin } from '../admin.js';

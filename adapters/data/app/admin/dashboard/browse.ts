@@ -5,9 +5,9 @@ import type {
   Identity,
   PageAnswer,
   Sheet,
-} from '../../../../node/server/index.js';
-import { includesRole } from '../../../../node/server/index.js';
-import type { Key, Range, StoredRecord } from '../../../store/index.js';
+} from '../../../../node/server/internal.js';
+import { includesRole } from '../../../../node/server/internal.js';
+import type { Key, Range, StoredRecord } from '../../../store/internal.js';
 import {
   allKeys,
   contains,
@@ -16,7 +16,7 @@ import {
   keyOf,
   revisionOf,
   withPrefix,
-} from '../../../store/index.js';
+} from '../../../store/internal.js';
 import type { AppState } from '../../data/app-state.js';
 import { entriesOf } from '../../data/entries.js';
 import type { IndexLayout, TableLayout } from '../../data/layout.js';

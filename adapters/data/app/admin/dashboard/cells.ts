@@ -1,8 +1,8 @@
 /** Records and timers as rows of short texts. */
 import { stripControlCharsInLines } from '../../../../codec/text.js';
-import type { Sheet, SheetRow } from '../../../../node/server/index.js';
-import type { StoredRecord } from '../../../store/index.js';
-import { valueOf } from '../../../store/index.js';
+import type { Sheet, SheetRow } from '../../../../node/server/internal.js';
+import type { StoredRecord } from '../../../store/internal.js';
+import { valueOf } from '../../../store/internal.js';
 import type { AppState } from '../../data/app-state.js';
 import { decodeRecord } from '../../data/app-state.js';
 import type { TableLayout } from '../../data/layout.js';

@@ -1,6 +1,6 @@
 /** An error text can quote any record, so it needs the right to read all of them. */
-import type { ErrorsRequest, PageAnswer } from '../../../../node/server/index.js';
-import { allKeys } from '../../../store/index.js';
+import type { ErrorsRequest, PageAnswer } from '../../../../node/server/internal.js';
+import { allKeys } from '../../../store/internal.js';
 import type { Runtime } from '../../run/runtime.js';
 import type { Admin } from '../admin.js';
 import { maySeeSecrets } from '../secret-rights.js';

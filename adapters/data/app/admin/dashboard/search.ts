@@ -2,8 +2,8 @@
  * Turns what an operator has typed into a range of an index. A schema does not tell the types of
  * its fields, so `42` is a number if the index has that number, and else a text.
  */
-import type { Key, Range, Records } from '../../../store/index.js';
-import { withPrefix } from '../../../store/index.js';
+import type { Key, Range, Records } from '../../../store/internal.js';
+import { withPrefix } from '../../../store/internal.js';
 import type { IndexLayout } from '../../data/layout.js';
 import { keyOfValue, startOfText } from '../../data/layout.js';
 import { AppError, codes } from '../../wire/errors.js';

@@ -1,5 +1,5 @@
 /** Removes the timers and tasks of one name, a batch for each call, so that no node stalls. */
-import { keyAfter, keyOf, withPrefix } from '../../../store/index.js';
+import { keyAfter, keyOf, withPrefix } from '../../../store/internal.js';
 import { decodeRecord } from '../../data/app-state.js';
 import { keyOfText, textOfKey, timersTable } from '../../data/layout.js';
 import { procedureOf } from '../../model/procedures.js';

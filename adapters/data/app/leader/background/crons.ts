@@ -5,9 +5,9 @@
 import type { Observable } from 'rxjs';
 import { concat, EMPTY, ignoreElements, merge, tap } from 'rxjs';
 import { errorMessage } from '../../../../errors.js';
-import type { NodeView } from '../../../../node/replica/index.js';
-import { onEach } from '../../../../node/replica/index.js';
-import { atDeadlines } from '../../../store/index.js';
+import type { NodeView } from '../../../../node/replica/internal.js';
+import { onEach } from '../../../../node/replica/internal.js';
+import { atDeadlines } from '../../../store/internal.js';
 import { nextFiring } from '../../model/calendar.js';
 import { Reader } from '../../data/reader.js';
 import type { App, Procedure } from '../../model/define.js';

@@ -16,8 +16,8 @@ import {
   startWith,
   switchMap,
 } from 'rxjs';
-import type { NodeView } from '../../../../node/replica/index.js';
-import { onEach } from '../../../../node/replica/index.js';
+import type { NodeView } from '../../../../node/replica/internal.js';
+import { onEach } from '../../../../node/replica/internal.js';
 import { ownKeys } from '../../data/layout.js';
 import { holdNotice } from '../../data/notices.js';
 import { isHeld } from '../../data/work.js';

@@ -2,7 +2,7 @@
 import type { ObservableInput, SchedulerLike } from 'rxjs';
 import { EMPTY, ignoreElements, Observable, observeOn, tap, throwError, timeout } from 'rxjs';
 import { cancellable } from '../../../../clock/cancellable.js';
-import { Slices } from '../../../../clock/slices.js';
+import { Slices } from '../../../store/slices.js';
 import { captureContext } from '../../../../clock/start-context.js';
 import type { Procedure } from '../../model/define.js';
 import { Refused } from '../../wire/errors.js';

@@ -3,8 +3,8 @@
  * timer of a running task, so the attempt has a record of its own, which says when it is over.
  * The next leader compares that time with its own clock, so the clocks must be in sync.
  */
-import type { Key } from '../../../store/index.js';
-import { keyOf, withPrefix } from '../../../store/index.js';
+import type { Key } from '../../../store/internal.js';
+import { keyOf, withPrefix } from '../../../store/internal.js';
 import { decodeRecord } from '../../data/app-state.js';
 import { keyOfText, ownKeys } from '../../data/layout.js';
 import { plainValues } from '../../model/users.js';

@@ -22,9 +22,9 @@ import {
   take,
   tap,
 } from 'rxjs';
-import type { NodeView } from '../../../../node/replica/index.js';
-import { onEach } from '../../../../node/replica/index.js';
-import { atDeadlines, toKey } from '../../../store/index.js';
+import type { NodeView } from '../../../../node/replica/internal.js';
+import { onEach } from '../../../../node/replica/internal.js';
+import { atDeadlines, toKey } from '../../../store/internal.js';
 import { Reader } from '../../data/reader.js';
 import { AppError, codes } from '../../wire/errors.js';
 import type { Failure } from '../../run/error-context.js';

@@ -1,7 +1,7 @@
 /** Reads the timers of a queue in their order, and records their failures. */
 import type { Observable } from 'rxjs';
 import { map } from 'rxjs';
-import { changesUnder } from '../../../store/index.js';
+import { changesUnder } from '../../../store/internal.js';
 import type { AppState } from '../../data/app-state.js';
 import { textOfKey, timersTable } from '../../data/layout.js';
 import type { Reader } from '../../data/reader.js';

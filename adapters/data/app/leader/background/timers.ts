@@ -5,9 +5,9 @@
  */
 import type { Observable } from 'rxjs';
 import { merge, tap } from 'rxjs';
-import type { NodeView } from '../../../../node/replica/index.js';
-import { onEach } from '../../../../node/replica/index.js';
-import { atDeadlines, revisionOf } from '../../../store/index.js';
+import type { NodeView } from '../../../../node/replica/internal.js';
+import { onEach } from '../../../../node/replica/internal.js';
+import { atDeadlines, revisionOf } from '../../../store/internal.js';
 import type { AppState } from '../../data/app-state.js';
 import { ownKeys } from '../../data/layout.js';
 import { Reader } from '../../data/reader.js';

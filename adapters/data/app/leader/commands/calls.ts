@@ -4,7 +4,7 @@
  * The leader answers the first calls of a batch, at least one.
  */
 import { DecodeError, packTemporary, unpack, unpackList } from '../../../../codec/message-pack.js';
-import { isCount } from '../../../../node/replica/index.js';
+import { isCount } from '../../../../node/replica/internal.js';
 import type { Answer } from '../../wire/answer.js';
 import { decodeAnswer, encodeAnswer } from '../../wire/answer.js';
 

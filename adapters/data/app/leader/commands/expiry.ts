@@ -13,8 +13,8 @@ import {
   ignoreElements,
   interval,
 } from 'rxjs';
-import type { NodeView } from '../../../../node/replica/index.js';
-import type { Range } from '../../../store/index.js';
+import type { NodeView } from '../../../../node/replica/internal.js';
+import type { Range } from '../../../store/internal.js';
 import {
   keyAfter,
   keyOf,
@@ -22,7 +22,7 @@ import {
   revisionOf,
   valueOf,
   withPrefix,
-} from '../../../store/index.js';
+} from '../../../store/internal.js';
 import type { AppState } from '../../data/app-state.js';
 import { ownKeys } from '../../data/layout.js';
 import { commandTimes } from '../../wire/time-limits.js';

@@ -1,5 +1,5 @@
 /** Lets logins exceed the budget of a full store, so that users can still come and delete. */
-import type { Key } from '../../../store/index.js';
+import type { Key } from '../../../store/internal.js';
 import { isIndexKey, ownKeys, timersTable } from '../../data/layout.js';
 
 /** A write, with the bytes of its record before and after it. 0: there is no record. */

@@ -2,9 +2,9 @@
  * Runs a call once. Its transaction also stores its outcome under its request id, so a repetition
  * gets that instead of a second run (thesis §6.3).
  */
-import { digestOf } from '../../../../node/replica/index.js';
-import type { Key } from '../../../store/index.js';
-import { revisionOf, valueOf, withPrefix } from '../../../store/index.js';
+import { digestOf } from '../../../../node/replica/internal.js';
+import type { Key } from '../../../store/internal.js';
+import { revisionOf, valueOf, withPrefix } from '../../../store/internal.js';
 import type { Answer } from '../../wire/answer.js';
 import { decodeAnswer, encodeAnswer, failure } from '../../wire/answer.js';
 import type { AppState } from '../../data/app-state.js';

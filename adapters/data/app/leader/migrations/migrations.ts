@@ -14,9 +14,9 @@ import {
   tap,
   timer,
 } from 'rxjs';
-import { TimeSlice } from '../../../../clock/slices.js';
-import type { NodeView } from '../../../../node/replica/index.js';
-import { atDeadlines } from '../../../store/index.js';
+import { TimeSlice } from '../../../store/slices.js';
+import type { NodeView } from '../../../../node/replica/internal.js';
+import { atDeadlines } from '../../../store/internal.js';
 import type { MigrationFailure, MigrationProgress } from '../../data/indexes.js';
 import type { TableLayout } from '../../data/layout.js';
 import { unreadinessOf } from '../../data/notices.js';

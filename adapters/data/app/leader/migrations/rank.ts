@@ -7,8 +7,8 @@
 import type { Observable } from 'rxjs';
 import { distinctUntilChanged, map, merge, startWith, switchMap, timer } from 'rxjs';
 import { uniqueNodes } from '../../../../../lib/cluster-config.js';
-import type { NodeView, Rank } from '../../../../node/replica/index.js';
-import { revisionAt, revisionOf } from '../../../store/index.js';
+import type { NodeView, Rank } from '../../../../node/replica/internal.js';
+import { revisionAt, revisionOf } from '../../../store/internal.js';
 import type { AppState } from '../../data/app-state.js';
 import type { TableLayout } from '../../data/layout.js';
 import { ownKeys } from '../../data/layout.js';

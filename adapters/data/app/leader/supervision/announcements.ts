@@ -4,7 +4,7 @@
  */
 import type { Observable } from 'rxjs';
 import { concatWith, defer, finalize, NEVER, shareReplay, switchMap } from 'rxjs';
-import type { Key } from '../../../store/index.js';
+import type { Key } from '../../../store/internal.js';
 import { decodeRecord } from '../../data/app-state.js';
 import { ownKeys } from '../../data/layout.js';
 import type { Runtime } from '../../run/runtime.js';

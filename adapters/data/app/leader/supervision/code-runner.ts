@@ -1,4 +1,10 @@
-/** Runs the app's code on the leader within its time limit, and notes which names are slow. */
+/**
+ * Runs the app's code on the leader within its time limit, and notes which names are slow.
+ *
+ * Work that may depose its leader runs in a "round" (attempts.ts): the leader first asks the
+ * followers for patience, and logs a list of that work. It deletes the list when the work has run.
+ * If the next leader finds the list, it counts a lost attempt for each work on it.
+ */
 import type { Reader } from '../../data/reader.js';
 import { AppError, codes } from '../../wire/errors.js';
 import type { RanTooLong } from '../../run/run-limit.js';
@@ -27,7 +33,7 @@ export class CodeRunner {
     private readonly leader: Leader,
   ) {}
 
-  /** Whether the work may depose its leader. */
+  /** Whether the work may depose its leader, because it is a repetition or its name was slow. */
   needsRound(work: Work): boolean {
     const { name, isRepeated } = work;
     return (

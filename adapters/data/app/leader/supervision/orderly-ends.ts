@@ -4,8 +4,8 @@
  */
 import type { Observable } from 'rxjs';
 import { catchError, defer, EMPTY, ignoreElements, merge, takeUntil, timer } from 'rxjs';
-import type { NodeView } from '../../../../node/replica/index.js';
-import { onEach } from '../../../../node/replica/index.js';
+import type { NodeView } from '../../../../node/replica/internal.js';
+import { onEach } from '../../../../node/replica/internal.js';
 import { decodeRecord } from '../../data/app-state.js';
 import { ownKeys } from '../../data/layout.js';
 import type { Reader } from '../../data/reader.js';

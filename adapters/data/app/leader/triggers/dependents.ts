@@ -5,8 +5,11 @@
  *
  *     delete the membership, run its trigger
  *     delete the user, put the membership back, run the user's trigger, remove the membership
+ *
+ * Each `db` caches the records that it has read, and drops that cache when `draft.generation`
+ * changes. This file writes past those caches, so it raises the number after its writes.
  */
-import type { Key } from '../../../store/index.js';
+import type { Key } from '../../../store/internal.js';
 import { decodeRecord } from '../../data/app-state.js';
 import { Table } from '../../data/database.js';
 import type { TableLayout } from '../../data/layout.js';

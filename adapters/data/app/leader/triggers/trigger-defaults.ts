@@ -1,6 +1,6 @@
 /** Keeps a trigger from reading another default than it has seen. See data/seen-defaults.ts. */
-import type { Key, StoredRecord } from '../../../store/index.js';
-import { valueOf } from '../../../store/index.js';
+import type { Key, StoredRecord } from '../../../store/internal.js';
+import { valueOf } from '../../../store/internal.js';
 import type { IndexLayout, TableLayout } from '../../data/layout.js';
 import { guardMissingFields } from '../../data/missing-fields.js';
 import type { ReadGuard } from '../../data/reader.js';

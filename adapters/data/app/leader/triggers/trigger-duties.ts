@@ -2,8 +2,8 @@
 import type { Observable } from 'rxjs';
 import { defer, filter, merge, startWith, switchMap, take, timer } from 'rxjs';
 import { uniqueNodes } from '../../../../../lib/cluster-config.js';
-import type { NodeView } from '../../../../node/replica/index.js';
-import { atDeadlines } from '../../../store/index.js';
+import type { NodeView } from '../../../../node/replica/internal.js';
+import { atDeadlines } from '../../../store/internal.js';
 import type { TransactionPipeline } from '../pipeline.js';
 import type { Runtime } from '../../run/runtime.js';
 import { triggerTimes } from '../../wire/time-limits.js';

@@ -1,6 +1,6 @@
 /** The leader's writes to the entries at `$triggers`. See data/triggers.ts. */
-import type { Key, StoredRecord } from '../../../store/index.js';
-import { withPrefix } from '../../../store/index.js';
+import type { Key, StoredRecord } from '../../../store/internal.js';
+import { withPrefix } from '../../../store/internal.js';
 import { ownKeys } from '../../data/layout.js';
 import { AppError, codes } from '../../wire/errors.js';
 import type { Draft } from '../draft.js';

@@ -1,5 +1,5 @@
 /** Runs one write of an import or a migration in its `TriggerMode`, and notes what triggers do. */
-import type { Key } from '../../../store/index.js';
+import type { Key } from '../../../store/internal.js';
 import { isIndexKey } from '../../data/layout.js';
 import type { TriggerEffect } from '../../data/trigger-effects.js';
 import type { TriggerMode } from '../../model/migration.js';

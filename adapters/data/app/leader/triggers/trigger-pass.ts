@@ -4,11 +4,11 @@
  */
 import type { Observable } from 'rxjs';
 import { switchMap, timer } from 'rxjs';
-import { TimeSlice } from '../../../../clock/slices.js';
+import { TimeSlice } from '../../../store/slices.js';
 import { errorMessage } from '../../../../errors.js';
-import type { NodeView } from '../../../../node/replica/index.js';
-import type { Key } from '../../../store/index.js';
-import { atDeadlines, keyAfter, keyOf, valueOf, withPrefix } from '../../../store/index.js';
+import type { NodeView } from '../../../../node/replica/internal.js';
+import type { Key } from '../../../store/internal.js';
+import { atDeadlines, keyAfter, keyOf, valueOf, withPrefix } from '../../../store/internal.js';
 import type { TableLayout } from '../../data/layout.js';
 import { textOfKey } from '../../data/layout.js';
 import { decodeRow } from '../../data/rows.js';

@@ -14,8 +14,8 @@
  * results wrong.
  */
 import type { TimestampProvider } from 'rxjs';
-import type { Key } from '../../../store/index.js';
-import { keyAfter, valueOf } from '../../../store/index.js';
+import type { Key } from '../../../store/internal.js';
+import { keyAfter, valueOf } from '../../../store/internal.js';
 import { databaseOf } from '../../data/database.js';
 import type { TableLayout } from '../../data/layout.js';
 import { textOfKey } from '../../data/layout.js';

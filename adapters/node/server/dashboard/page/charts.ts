@@ -1,5 +1,5 @@
 /** Charts of one minute: the rate and the latency of requests. */
-import { roundUp } from '../../../views/marbles.js';
+import { roundUp } from '../../../views/templates/marbles.js';
 import type { Load } from '../protocol.js';
 import { maxAgeMs } from './timeline.js';
 import type { TemplateResult } from 'lit/html.js';

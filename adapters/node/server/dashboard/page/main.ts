@@ -1,7 +1,7 @@
 /** The dashboard: shows what a running cluster does, and lets its user kill and start nodes. */
 import { render } from 'lit/html.js';
 import { animationFrames, BehaviorSubject, defer, interval, merge, retry, tap, timer } from 'rxjs';
-import { diagramView } from '../../../views/time.js';
+import { diagramView } from '../../../views/templates/time.js';
 import { AppViews } from './app/views.js';
 import { sampleMs } from './charts.js';
 import { control } from './connection.js';
