@@ -39,7 +39,10 @@ const targets = Object.values(exports).filter(({ types }) => types !== undefined
 // variable exists once in a process. It contains no other package.
 const input = { program: 'dist/adapters/tools/cli/program.js' };
 for (const { types, default: file } of targets) {
-  input[basename(file, '.js')] = types.replace(/d\.ts$/, 'js');
+  // If `index.js` were the input itself, a file that imports one name from it would load all.
+  const name = basename(file, '.js');
+  input[name] = `dist/${name}.entry.js`;
+  writeFileSync(input[name], `export * from '../${types.replace(/d\.ts$/, 'js')}';\n`);
 }
 // For the platform `node`, a chunk that browsers load would import `node:module`.
 await bundle('dist/bundles/library', input, { ssr: { external: true }, platform: 'neutral' });

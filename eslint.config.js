@@ -5,6 +5,7 @@
 import rxjsX from 'eslint-plugin-rxjs-x';
 import { defineConfig } from 'eslint/config';
 import typescript from 'typescript-eslint';
+import { importsGoDown } from './eslint.imports.js';
 
 const packedLiteral = {
   selector:
@@ -56,113 +57,14 @@ const importsOfLib = (packages) => [
   },
 ];
 
-/**
- * The folders of `adapters/`, from the top to the bottom. Imports go down this list only. `testing`
- * and `lab` may import any of them, and only `cli` imports these two.
- */
-const folders = [
-  ['cli'],
-  ['app'],
-  ['key-value', 'recipes', 'room', 'relay'],
-  ['archive'],
-  ['store', 'reducer'],
-  ['server'],
-  ['replica'],
-  ['rpc', 'trace'],
-  ['state-machine', 'storage', 'network'],
-  ['clock'],
-  ['codec', 'views'],
-];
-
-/** The folders of `adapters/data/app/`, from the top to the bottom. Its loose files assemble them. */
-const appFolders = [
-  ['admin', 'auth'],
-  ['live'],
-  ['leader'],
-  ['run'],
-  ['data'],
-  ['client'],
-  ['model'],
-  ['wire'],
-];
-
-const refuse = (path, message) => ({ regex: `^(\\.\\./)+(${path})`, message });
-
-const diagrams = refuse('clock/diagram-end', 'Take a scheduler: see clock/node-time.ts.');
-
-/** What the files of a folder must not import. */
-function refusedIn(folder) {
-  const depth = folders.findIndex((level) => level.includes(folder));
-  const above = folders
-    .slice(0, depth + 1)
-    .flat()
-    .filter((each) => each !== folder);
-  const names = folder === 'cli' ? above : [...above, 'testing', 'lab'];
-  const apart = { app: 'reducer|recipes', 'key-value': 'reducer', recipes: 'store' }[folder];
-  return [
-    refuse(
-      `(${[...names, 'marble-tests', 'bench'].join('|')})/`,
-      'Imports go down the list of folders in eslint.config.js, never up.',
-    ),
-    refuse('store/(?!index)', 'Use the face of the store: store/index.ts.'),
-    apart && refuse(`(${apart})/`, 'Reducers and the machines on the store share only the node.'),
-    folder === 'app' &&
-      refuse(
-        '(key-value|server|replica)/(?!(index|reads)\\.)|(rpc|trace|state-machine|storage)/',
-        'Apps use only the faces of the folders below them.',
-      ),
-    diagrams,
-  ].filter(Boolean);
-}
-
-/** What the files of a folder of `app/` must not import, not even as types. */
-function refusedInApp(folder) {
-  const depth = appFolders.findIndex((level) => level.includes(folder));
-  const above = appFolders
-    .slice(0, depth + 1)
-    .flat()
-    .filter((each) => each !== folder);
-  // Of the node's folders, only those that serve callers know the page.
-  const names = ['leader', 'run', 'data'].includes(folder) ? [...above, 'client'] : above;
-  return refuse(
-    `(${names.join('|')})/|(index|node|local|machine)\\.js`,
-    'Imports go down the list of the folders of app/ in eslint.config.js, never up.',
-  );
-}
-
-const importsOf = (files, patterns) => ({
-  files: [`adapters/${files}.ts`],
-  rules: { 'no-restricted-imports': ['error', { patterns }] },
-});
-
-const importsGoDown = [
-  ...folders.flat().map((folder) => importsOf(`${folder}/**/*`, refusedIn(folder))),
-  // It is the network of diagrams, and the timers of its messages are those of the user's links.
-  importsOf(
-    'network/memory-network',
-    refusedIn('network').filter((each) => each !== diagrams),
-  ),
-  importsOf('cli/{cluster-commands,status,output,client-commands}', [
-    ...refusedIn('cli'),
-    refuse('(key-value|store)/', 'Administration works on any node: use the node protocol.'),
-  ]),
-  ...appFolders
-    .flat()
-    .map((folder) => importsOf(`app/${folder}/**/*`, [...refusedIn('app'), refusedInApp(folder)])),
-  importsOf('testing/*-cluster', [
-    refuse('app/machine|replica/node\\.', 'Use the assembly that ships.'),
-  ]),
-];
-
 /** The table of formats, and the readers of old formats. Only they name a release. */
 const releaseFiles = [
-  'cli/migrate/**/*',
-  'replica/formats',
-  'replica/older-members',
+  'tools/cli/migrate/**/*',
+  'node/replica/formats',
+  'node/replica/older-members',
   '**/first-*',
-  'reducer/state/decode-state',
-  'app/leader/calls',
-  'cli/migrate-command',
+  'node/reducer/state/decode-state',
+  'data/app/leader/commands/calls',
 ];
 const releaseNames = ['first release', 'release 0', 'releases 0', 'of 0.1', 'of 0.2', 'of 0.3'];
 
@@ -247,7 +149,29 @@ export default defineConfig(
       ],
     },
   },
-  ...importsGoDown,
+  {
+    files: ['adapters/**/*.ts'],
+    plugins: { rxraft: { rules: { 'imports-go-down': importsGoDown } } },
+    rules: { 'rxraft/imports-go-down': 'error' },
+  },
+  {
+    files: ['adapters/{node,data,tools/cli}/**/*.ts'],
+    rules: {
+      'no-restricted-imports': [
+        'error',
+        {
+          patterns: [
+            {
+              regex: 'clock/internal',
+              importNamePattern:
+                '^(extendDiagram|extendDiagramTo|inBackground|runningTestScheduler)$',
+              message: 'Take a scheduler: see clock/node-time.ts.',
+            },
+          ],
+        },
+      ],
+    },
+  },
   {
     files: ['adapters/**/*.ts'],
     ignores: releaseFiles.map((name) => `adapters/${name}.ts`),

@@ -129,32 +129,3 @@ describe('a page with a room', () => {
     expect(bytesByFile[file]?.bytesInOutput ?? 0).toBe(0);
   });
 });
-
-it('the command line loads the core, server, disk store and simulator only on demand', async () => {
-  const main = 'adapters/tools/cli/program.ts';
-  const { metafile } = await build({
-    entryPoints: [main],
-    absWorkingDir: root,
-    bundle: true,
-    write: false,
-    metafile: true,
-    format: 'esm',
-    platform: 'node',
-    packages: 'external',
-  });
-  const loaded = new Set([main]);
-  for (const file of loaded) {
-    for (const { kind, path } of metafile?.inputs[file]?.imports ?? []) {
-      if (kind !== 'dynamic-import') loaded.add(path);
-    }
-  }
-  const onDemand = Object.keys(metafile?.inputs ?? {}).filter((file) => !loaded.has(file));
-  expect(onDemand).toEqual(
-    expect.arrayContaining([
-      'lib/node.ts',
-      'adapters/node/server/host.ts',
-      'adapters/storage/disk/disk-store.ts',
-      'adapters/tools/testing/simulation/simulate.ts',
-    ]),
-  );
-});

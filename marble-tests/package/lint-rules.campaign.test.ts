@@ -1,5 +1,5 @@
 /** Each lint rule is tested with an example that breaks it. */
-import { join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ESLint } from 'eslint';
 import { describe, expect, it } from 'vitest';
@@ -110,38 +110,55 @@ describe('lint refuses everywhere', () => {
 });
 
 describe('lint keeps the folders apart', () => {
-  it('a folder of adapters does not import one above it', async () => {
-    const text = "export type { Reply } from '../server/reply.js';";
-    expect(await refusals('adapters/codec/checksum.ts', text)).toContain('no-restricted-imports');
-  });
+  const pathTo = (file: string, other: string) => `./${relative(dirname(file), other)}.js`;
 
   it.each([
-    ['replica/peers', 'reducer/machine'],
-    ['replica/peers', 'store/index'],
-    ['server/join', 'key-value/machine'],
-    ['server/join', 'app/machine'],
-    ['key-value/lease', 'store/engine/page'],
-    ['key-value/lease', 'reducer/machine'],
-    ['app/local', 'replica/status'],
-    ['app/local', 'rpc/protocol'],
-    ['app/wire/frames', 'model/table'],
-    ['app/client/api', 'data/reader'],
-    ['app/data/reader', 'leader/draft'],
-    ['app/leader/draft', 'client/api'],
-    ['app/admin/admin', 'auth/models'],
-    ['app/admin/admin', 'local'],
-    ['cli/status', 'key-value/protocol'],
-    ['recipes/jobs', 'clock/diagram-end'],
-    ['testing/app-cluster', 'app/machine'],
+    ['codec/checksum', 'node/server/internal'],
+    ['storage/store', 'network/network'],
+    ['node/replica/peers', 'node/reducer/machine'],
+    ['node/replica/peers', 'data/store/internal'],
+    ['node/replica/peers', '../lib/election'],
+    ['node/replica/peers', 'storage/records'],
+    ['node/server/join', 'data/key-value/internal'],
+    ['node/server/join', '../marble-tests/marbles'],
+    ['node/recipes/jobs', 'clock/diagram-end'],
+    ['data/key-value/lease', 'data/store/engine/page'],
+    ['data/key-value/lease', 'node/reducer/internal'],
+    ['data/app/local', 'node/replica/status'],
+    ['data/app/local', 'data/key-value/machine'],
+    ['data/app/wire/frames', 'data/app/model/table'],
+    ['data/app/client/api', 'data/app/data/reader'],
+    ['data/app/data/reader', 'data/app/leader/draft'],
+    ['data/app/leader/draft', 'data/app/client/api'],
+    ['data/app/admin/admin', 'data/app/auth/models'],
+    ['data/app/admin/admin', 'data/app/local'],
+    ['tools/cli/cluster/status', 'data/key-value/internal'],
+    ['tools/lab/lab', 'tools/cli/program'],
+    ['tools/testing/app-cluster', 'data/app/machine'],
   ])('%s does not import %s', async (file, other) => {
-    const text = `import '../${other}.js';`;
-    expect(await refusals(`adapters/${file}.ts`, text)).toContain('no-restricted-imports');
+    const path = pathTo(file, other);
+    for (const text of [`import '${path}';`, `export const later = () => import('${path}');`]) {
+      expect(await refusals(`adapters/${file}.ts`, text)).toContain('rxraft/imports-go-down');
+    }
   });
 
   it.each([
-    ['replica/machine', 'export interface Machine { query?(): void }', 'no-restricted-syntax'],
-    ['replica/node-view', "export type { Subject } from 'rxjs';", 'no-restricted-syntax'],
-    ['server/join', '// For nodes of release 0.2.', 'no-warning-comments'],
+    ['storage/store', '../lib/position'],
+    ['node/replica/peers', '../lib/index'],
+    ['node/replica/peers', '../lib/internal'],
+    ['node/replica/peers', 'errors'],
+    ['node/server/join', 'storage/disk/disk-store'],
+    ['node/server/join', 'node/replica/status'],
+    ['data/app/local', 'data/app/machine'],
+    ['data/app/local', 'data/store/internal'],
+  ])('%s may import %s', async (file, other) => {
+    expect(await refusals(`adapters/${file}.ts`, `import '${pathTo(file, other)}';`)).toEqual([]);
+  });
+
+  it.each([
+    ['node/replica/machine', 'export interface Machine { query?(): void }', 'no-restricted-syntax'],
+    ['node/replica/node-view', "export type { Subject } from 'rxjs';", 'no-restricted-syntax'],
+    ['node/server/join', '// For nodes of release 0.2.', 'no-warning-comments'],
   ])('%s must not have: %s', async (file, text, rule) => {
     expect(await refusals(`adapters/${file}.ts`, text)).toContain(rule);
   });

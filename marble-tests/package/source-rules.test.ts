@@ -113,7 +113,7 @@ describe('imports point one way', () => {
 
   /** From the top down. All other modules are below these. */
   const layers = [
-    ['index'],
+    ['index', 'internal'],
     ['raft', 'loop', 'selectors', 'status'],
     ['node'],
     ['take'],

@@ -5,7 +5,7 @@
  *       ▲                                                                  │
  *       └────────── the queries that read a changed key run again ◄────────┘
  */
-export { ConfigError } from '../../../lib/config.js';
+export { ConfigError } from '../../../lib/index.js';
 export { cron } from './model/cron.js';
 export type { CronOptions } from './model/cron.js';
 export { defineApp } from './model/define.js';

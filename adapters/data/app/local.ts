@@ -1,7 +1,7 @@
 /** An app as the program of its node uses it. */
 import type { Observable } from 'rxjs';
 import { defer, delayWhen, dematerialize, first, materialize, of, raceWith } from 'rxjs';
-import { observablePromise } from '../../clock/virtual-time.js';
+import { observablePromise } from '../../clock/internal.js';
 import type { Machine, NodeHandle, StartedNode } from '../../node/replica/internal.js';
 import { handleOf } from '../../node/replica/internal.js';
 import type { Api } from './client/api.js';

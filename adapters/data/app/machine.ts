@@ -33,7 +33,7 @@ import {
   timer,
 } from 'rxjs';
 import { CommandFailed } from '../../errors.js';
-import { describeWrite, keyQueries, storeStatus } from '../key-value/reads.js';
+import { describeWrite, keyQueries, storeStatus } from '../key-value/internal.js';
 import type { Machine, NodeView, Service } from '../../node/replica/internal.js';
 import { onEach, plainService } from '../../node/replica/internal.js';
 import { stateOf } from '../store/internal.js';

@@ -1,15 +1,12 @@
 /** Runs an app on Node, with a disk and a port. */
 import type { Server } from 'node:http';
 import type { Subscription } from 'rxjs';
-import { ConfigError } from '../../../lib/config.js';
-import {
-  hostStore,
-  refuseForeignOptions,
-  refuseKeys,
-  storeSettingsOf,
-} from '../key-value/internal.js';
+import { ConfigError } from '../../../lib/index.js';
+import { hostStore, storeSettingsOf } from '../key-value/server/internal.js';
+import { refuseForeignOptions, refuseKeys } from '../key-value/internal.js';
 import type { StoreNodeOptions } from '../key-value/internal.js';
-import type { HostOptions, Identity } from '../../node/server/internal.js';
+import type { HostOptions } from '../../node/server/internal.js';
+import type { Identity } from '../../node/rpc/internal.js';
 import { hostOptionsOf } from '../../node/server/internal.js';
 import type { Audit } from './admin/admin.js';
 import { Admin } from './admin/admin.js';
@@ -29,9 +26,10 @@ import type { RuntimeOptions } from './run/runtime.js';
 import { runtimeOf } from './run/runtime.js';
 import { watchdogOf } from './run/watchdog.js';
 
-export { ConfigError } from '../../../lib/config.js';
-export { ListenError, StoreError } from '../../node/server/internal.js';
-export type { ArchiveOptions } from '../key-value/internal.js';
+export { ConfigError } from '../../../lib/index.js';
+export { ListenError } from '../../node/server/internal.js';
+export { StoreError } from '../../storage/index.js';
+export type { ArchiveOptions } from '../archive/options.js';
 export type { ReplicaStatus } from '../../node/replica/internal.js';
 export type { AttachOptions } from './live/attach.js';
 export type { CallOptions } from './live/call-options.js';

@@ -4,8 +4,8 @@
  * `HISTORY.2` if they differ.
  */
 import { join } from 'node:path';
-import { lastIndex, positionedEntries } from '../../../lib/entries.js';
-import type { LogIndex } from '../../../lib/position.js';
+import { lastIndex, positionedEntries } from '../../../lib/index.js';
+import type { LogIndex } from '../../../lib/index.js';
 import type { CommittedLog } from '../../node/replica/internal.js';
 import type { Group, Listing, RangeFile } from './files.js';
 import { folderName, listGroup, listNode } from './files.js';

@@ -14,9 +14,8 @@
 import type { Observable } from 'rxjs';
 import { exhaustMap, firstValueFrom, ignoreElements, interval, merge, race, skip } from 'rxjs';
 import { errorMessage } from '../../errors.js';
-import type { CommittedLog, LogArchiver } from '../../node/replica/internal.js';
+import type { ArchiveStatus, CommittedLog, LogArchiver } from '../../node/replica/internal.js';
 import { onEach } from '../../node/replica/internal.js';
-import type { ArchiveStatus } from '../../node/replica/node-status.js';
 import { revisionAt } from '../store/internal.js';
 import type { ArchiveSettings } from './options.js';
 import { ArchiveWriter } from './writer.js';

@@ -10,11 +10,17 @@
  */
 import { mkdir, open, readdir, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import type { LogIndex } from '../../../lib/position.js';
-import { crc32 } from '../../codec/checksum.js';
+import type { LogIndex } from '../../../lib/index.js';
+import { crc32 } from '../../codec/internal.js';
 import type { Pieces } from '../../node/replica/internal.js';
-import { fileMode, syncFolder, writeWhole } from '../../storage/disk/folder.js';
-import { folderMode, hasCode, renameFile } from '../../storage/disk/system.js';
+import {
+  fileMode,
+  folderMode,
+  hasCode,
+  renameFile,
+  syncFolder,
+  writeWhole,
+} from '../../storage/disk/internal.js';
 import type { Base, EntryRange, Span } from './source.js';
 
 export type RangeFile = Omit<EntryRange, 'open'>;

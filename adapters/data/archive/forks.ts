@@ -1,5 +1,5 @@
 /** A node that runs on a copy of a data folder has the same history, but other entries. */
-import type { LogIndex } from '../../../lib/position.js';
+import type { LogIndex } from '../../../lib/index.js';
 import { RangeCursor } from './ranges.js';
 import type { Entry, KeptLog, Source } from './source.js';
 import { ArchiveError } from './source.js';

@@ -5,7 +5,7 @@
  *     ^^  ^           ^^^^    ^           -: a range   .: no file
  *     expired         gap     fault
  */
-import type { LogIndex } from '../../../lib/position.js';
+import type { LogIndex } from '../../../lib/index.js';
 import { describeSpan } from './moment.js';
 import { firstRangeOf, RangeCursor } from './ranges.js';
 import type { EntryRange, KeptLog, Source, Span } from './source.js';

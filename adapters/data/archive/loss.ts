@@ -9,8 +9,8 @@
  */
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
-import { crc32 } from '../../codec/checksum.js';
-import { fileMode, readMarks, syncFolder, writeMark } from '../../storage/disk/folder.js';
+import { crc32 } from '../../codec/internal.js';
+import { fileMode, readMarks, syncFolder, writeMark } from '../../storage/disk/internal.js';
 import { namesIn } from './files.js';
 
 const begunAgain = 'begun-again';

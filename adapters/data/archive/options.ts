@@ -1,6 +1,6 @@
 /** The option `archive` of stores and apps. */
 import { resolve, sep } from 'node:path';
-import { ConfigError } from '../../../lib/config.js';
+import { ConfigError } from '../../../lib/index.js';
 
 /**
  * Saves every write in a folder, so that `rxraft export --from FOLDER --at TIME` can read any past

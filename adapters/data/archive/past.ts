@@ -1,6 +1,6 @@
 /** The data of one past moment. */
 import { noop } from 'rxjs';
-import type { LogPosition } from '../../../lib/position.js';
+import type { LogPosition } from '../../../lib/index.js';
 import type { Store } from '../store/internal.js';
 import { areKeysOfApp, revisionAt } from '../store/internal.js';
 import { holeAfter } from './holes.js';

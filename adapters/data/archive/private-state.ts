@@ -3,12 +3,13 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { noop } from 'rxjs';
-import { DecodeError } from '../../codec/values.js';
+import { DecodeError } from '../../codec/index.js';
 import { errorMessage } from '../../errors.js';
 import type { Machine } from '../../node/replica/internal.js';
 import { logFormats, plainService } from '../../node/replica/internal.js';
-import { hasSqlite, sqliteFile } from '../../storage/disk/sqlite-file.js';
-import type { OpenPageFile, Store } from '../store/internal.js';
+import { hasSqlite, sqliteFile } from '../../storage/disk/internal.js';
+import type { OpenPageFile } from '../../storage/internal.js';
+import type { Store } from '../store/internal.js';
 import {
   createStore,
   decodeTransaction,

@@ -1,5 +1,5 @@
 /** Finds the ranges of a log. It lists one group at a time, and only the groups that it needs. */
-import type { LogIndex } from '../../../lib/position.js';
+import type { LogIndex } from '../../../lib/index.js';
 import type { EntryRange, KeptLog } from './source.js';
 
 type Groups = Pick<KeptLog, 'groups' | 'mayOverlap'>;

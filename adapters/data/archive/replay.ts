@@ -1,13 +1,11 @@
 /** Loads a base, and applies the entries after it as a node does. */
 import { EMPTY, merge } from 'rxjs';
-import type { LogPosition } from '../../../lib/position.js';
-import { origin } from '../../../lib/position.js';
-import { DecodeError } from '../../codec/values.js';
+import type { LogPosition } from '../../../lib/index.js';
+import { origin } from '../../../lib/index.js';
+import { DecodeError } from '../../codec/index.js';
 import type { Pieces } from '../../node/replica/internal.js';
-import { Pace } from '../../node/replica/internal.js';
-import { historyNote } from '../../node/replica/state/notes.js';
-import { ReplicatedState } from '../../node/replica/state/replicated-state.js';
-import { BackupError } from '../../node/server/backup.js';
+import { historyNote, Pace, ReplicatedState } from '../../node/replica/internal.js';
+import { BackupError } from '../../node/server/internal.js';
 import type { Store } from '../store/internal.js';
 import { createStore, revisionAt } from '../store/internal.js';
 import { holeAfter, HoleError } from './holes.js';

@@ -1,6 +1,5 @@
 /** What the reader needs of an archive, a backup or the folder of a stopped node. */
-import type { PositionedEntry } from '../../../lib/entries.js';
-import type { LogIndex, LogPosition } from '../../../lib/position.js';
+import type { LogIndex, LogPosition, PositionedEntry } from '../../../lib/index.js';
 import type { Pieces } from '../../node/replica/internal.js';
 
 /** Past data can't be read: a file is missing or damaged, or the moment is not covered. */

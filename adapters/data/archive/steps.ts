@@ -1,6 +1,6 @@
 /** The items of a log entry, with their revisions and times. A moment lies between two of them. */
-import type { LogItem } from '../../node/replica/requests/command-log.js';
-import { unpackBatch } from '../../node/replica/requests/command-log.js';
+import type { LogItem } from '../../node/replica/internal.js';
+import { unpackBatch } from '../../node/replica/internal.js';
 import { encodeTransaction, isTransaction, revisionAt, timeOf } from '../store/internal.js';
 import type { Entry } from './source.js';
 

@@ -4,22 +4,28 @@
  * A copy needs `cp -a`: the modification time of the snapshot tells which moments it covers.
  */
 import { stat } from 'node:fs/promises';
-import { uniqueNodes } from '../../../lib/cluster-config.js';
-import type { LogIndex, NodeId } from '../../../lib/position.js';
-import { origin } from '../../../lib/position.js';
-import type { Snapshot } from '../../../lib/snapshot.js';
+import { origin, uniqueNodes } from '../../../lib/index.js';
+import type { LogIndex, NodeId, Snapshot } from '../../../lib/index.js';
 import { errorMessage } from '../../errors.js';
-import { initialSnapshot } from '../../node/replica/state/snapshot-head.js';
-import { isUnreadable, kindOfFolder, unreadableText } from '../../node/server/folder-kind.js';
-import { readAcknowledged } from '../../storage/disk/acknowledged.js';
-import { holderOf } from '../../storage/disk/folder-lock.js';
-import type { SnapshotFile } from '../../storage/disk/log-blocks.js';
-import type { LogContent } from '../../storage/disk/log-content.js';
-import { ownerOf, recoverLog } from '../../storage/disk/log-recovery.js';
-import { lengthsOnly, streamEntries } from '../../node/server/log-stream.js';
-import { SnapshotFiles, snapshotPath } from '../../storage/disk/snapshot-files.js';
-import { replaceNode } from '../../storage/records.js';
-import { StoreError } from '../../storage/store.js';
+import { initialSnapshot } from '../../node/replica/internal.js';
+import {
+  isUnreadable,
+  kindOfFolder,
+  lengthsOnly,
+  streamEntries,
+  unreadableText,
+} from '../../node/server/internal.js';
+import {
+  holderOf,
+  ownerOf,
+  readAcknowledged,
+  recoverLog,
+  SnapshotFiles,
+  snapshotPath,
+} from '../../storage/disk/internal.js';
+import type { LogContent, SnapshotFile } from '../../storage/disk/internal.js';
+import { replaceNode } from '../../storage/internal.js';
+import { StoreError } from '../../storage/index.js';
 import type { Base, EntryRange, Source } from './source.js';
 import { ArchiveError } from './source.js';
 

@@ -1,5 +1,5 @@
 /** Which moments a source has, as far as the names of its files tell. */
-import type { LogIndex } from '../../../lib/position.js';
+import type { LogIndex } from '../../../lib/index.js';
 import { positionAfter, revisionAt } from '../store/internal.js';
 import { describePoint } from './moment.js';
 import { RangeCursor } from './ranges.js';

@@ -3,7 +3,7 @@
  * each node alone, so it can find faults that a reader avoids.
  */
 import { noop } from 'rxjs';
-import type { LogIndex } from '../../../lib/position.js';
+import type { LogIndex } from '../../../lib/index.js';
 import { Pace } from '../../node/replica/internal.js';
 import type { Store } from '../store/internal.js';
 import { revisionAt } from '../store/internal.js';

@@ -1,9 +1,9 @@
 /** Copies the snapshot and the committed entries of a node into its folder of the archive. */
 import { basename, dirname, join } from 'node:path';
-import type { LogIndex } from '../../../lib/position.js';
+import type { LogIndex } from '../../../lib/index.js';
 import type { CommittedLog } from '../../node/replica/internal.js';
-import { backupHead, framed } from '../../node/server/backup.js';
-import { makeFolder } from '../../storage/disk/folder.js';
+import { backupHead, framed } from '../../node/server/internal.js';
+import { makeFolder } from '../../storage/disk/internal.js';
 import { revisionAt } from '../store/internal.js';
 import type { ArchiveEnd } from './archive-end.js';
 import { endOf, findEnd, subfolderOf } from './archive-end.js';

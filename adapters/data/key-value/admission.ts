@@ -1,20 +1,19 @@
 /** Refuses the writes that would not fit into the store, before the leader logs them. */
-import type { Receiver } from '../../clock/virtual-time.js';
+import type { Receiver } from '../../clock/internal.js';
 import { CommandFailed } from '../../errors.js';
-import { fits, fullError, smallestNode } from '../../state-machine/memory/budget.js';
-import { PendingRequest } from '../../state-machine/pending.js';
+import { fits, fullError, PendingRequest, smallestNode } from '../../state-machine/internal.js';
 import type { Command, Store, Transaction } from '../store/internal.js';
 import {
   bytesPerKey,
   decodeCommand,
   decodeTransaction,
   expiryOf,
-  valueOf,
   growthOf,
   isTransaction,
+  isWriteOfApp,
   setTime,
   toKey,
-  isWriteOfApp,
+  valueOf,
 } from '../store/internal.js';
 
 export class StoreAdmission {

@@ -1,13 +1,11 @@
 /** Sends requests of the store through a client of the node protocol. */
 import { firstValueFrom, timer } from 'rxjs';
-import { currentScheduler } from '../../clock/turn-scheduler.js';
-import type { Receiver } from '../../clock/virtual-time.js';
+import { currentScheduler } from '../../clock/internal.js';
+import type { Receiver } from '../../clock/internal.js';
 import { errorMessage } from '../../errors.js';
-import type { AskOptions } from '../../node/replica/cluster-client.js';
-import type { NodeAnswer, NodeRequest } from '../../node/replica/protocol.js';
-import type { Purpose } from '../../node/replica/requests/purpose.js';
-import type { Failure } from '../../node/rpc/protocol.js';
-import { failureError, isFailure } from '../../node/rpc/protocol.js';
+import type { AskOptions, NodeAnswer, NodeRequest, Purpose } from '../../node/replica/internal.js';
+import type { Failure } from '../../node/rpc/internal.js';
+import { failureError, isFailure } from '../../node/rpc/internal.js';
 import type { Answer, Request, StoreAnswer } from './protocol.js';
 import { toNodeRequest, toStoreAnswer, validateRequest } from './protocol.js';
 

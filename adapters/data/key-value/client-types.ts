@@ -1,6 +1,6 @@
 /** The methods of the store, for a client and for a node in the same process. */
 import type { Observable } from 'rxjs';
-import type { LogIndex } from '../../../lib/position.js';
+import type { LogIndex } from '../../../lib/index.js';
 import type {
   Entry,
   KeyRange,

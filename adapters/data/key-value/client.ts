@@ -1,10 +1,10 @@
 /** A client of the key-value store, for web pages, scripts and other services. */
 import { AsyncSubject } from 'rxjs';
-import { currentScheduler } from '../../clock/turn-scheduler.js';
-import { backoffMs } from '../../network/network.js';
-import { ClusterClient } from '../../node/replica/cluster-client.js';
-import type { ClientSettings, RpcClientOptions } from '../../node/rpc/client.js';
-import { webDialer } from '../../node/rpc/connection.js';
+import { currentScheduler } from '../../clock/internal.js';
+import { backoffMs } from '../../network/internal.js';
+import { ClusterClient } from '../../node/replica/internal.js';
+import type { ClientSettings, RpcClientOptions } from '../../node/rpc/internal.js';
+import { webDialer } from '../../node/rpc/internal.js';
 import { askStore, settleWith } from './ask.js';
 import type { KeyValueStore } from './client-types.js';
 import type { Transport } from './methods.js';
@@ -36,9 +36,9 @@ export type {
   TransactionRequest,
   TransactionResult,
 } from './typed-transactions.js';
-export { DecodeError } from '../../codec/values.js';
+export { DecodeError } from '../../codec/index.js';
 export type { Outcome } from '../../errors.js';
-export type { RpcClientOptions } from '../../node/rpc/client.js';
+export type { RpcClientOptions } from '../../node/rpc/internal.js';
 export {
   CommandFailed,
   LeaseEnded,

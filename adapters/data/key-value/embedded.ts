@@ -1,6 +1,6 @@
 /** A node of the key-value store in your own process. */
-import { handleOf } from '../../node/replica/handle.js';
-import { hostOptionsOf } from '../../node/server/program-options.js';
+import { handleOf } from '../../node/replica/internal.js';
+import { hostOptionsOf } from '../../node/server/internal.js';
 import { createStore } from '../store/internal.js';
 import { hostStore, storeSettingsOf } from './server/host.js';
 import type { KeyValueNode } from './local.js';
@@ -11,14 +11,14 @@ import type { StoreNodeOptions } from './options.js';
 import { refuseForeignOptions } from './options.js';
 import type { KeyValueCodecs } from './typed-transactions.js';
 
-export { ConfigError } from '../../../lib/config.js';
-export { ListenError } from '../../node/server/listen.js';
-export { StoreError } from '../../storage/store.js';
+export { ConfigError } from '../../../lib/index.js';
+export { ListenError } from '../../node/server/internal.js';
+export { StoreError } from '../../storage/index.js';
 export type { Listing, WatchEvent } from './client-types.js';
 export type { Entry, Lease, TransactionResult } from './typed-transactions.js';
 export type { KeyValueNode } from './local.js';
 export type { ArchiveOptions } from '../archive/options.js';
-export type { ReplicaStatus } from '../../node/replica/status.js';
+export type { ReplicaStatus } from '../../node/replica/internal.js';
 export type { StoreNodeOptions } from './options.js';
 
 /**

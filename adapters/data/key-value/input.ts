@@ -1,7 +1,7 @@
 /** The rules for input that client, node, HTTP and command line share. They throw a NotApplied. */
-import type { Codec } from '../../codec/values.js';
+import type { Codec } from '../../codec/index.js';
 import { NotApplied } from '../../errors.js';
-import { encoded } from '../../node/replica/cluster-client.js';
+import { encoded } from '../../node/replica/internal.js';
 
 /** HTTP answers it with 413. */
 export class TooLarge extends NotApplied {}

@@ -1,8 +1,30 @@
-/** The port of a store, for apps: operators read and export their keys there. It needs Node. */
-export { readableRanges } from './server/dashboard-rows.js';
-export { hostStore, storeSettingsOf } from './server/host.js';
+/** What apps and the tools use of the store. What needs Node is in `server/internal.ts`. */
+export { askStore, settleWith } from './ask.js';
+export type { GetOptions, KeyValueStore } from './client-types.js';
+export { secondsToMs, TooLarge } from './input.js';
 export { maxJsonBytes, parseJson } from './json-text.js';
-export type { ArchiveOptions } from '../archive/options.js';
-export type { StoreNodeOptions } from './options.js';
-export { refuseForeignOptions } from './options.js';
+export { type KeyValueNode, localTransport } from './local.js';
+export { keyValueMachine } from './machine.js';
+export { storeMethods, type Transport } from './methods.js';
+export { refuseForeignOptions, type StoreNodeOptions } from './options.js';
+export {
+  type Answer,
+  changeRequest,
+  type NamedAnswer,
+  type Request,
+  type StoreAnswer,
+  toNodeRequest,
+  toStoreAnswer,
+  type WatchRequest,
+} from './protocol.js';
+export { describeWrite, keyQueries, storeStatus } from './reads.js';
 export { auditLabelsWith, rangesOfRequest, refuseKeys } from './rights.js';
+export {
+  type Entry,
+  type KeyValueCodecs,
+  type ListOptions,
+  type TransactionRequest,
+  TypedTransactions,
+} from './typed-transactions.js';
+export { type Lost, watchThroughReconnects } from './watch-client.js';
+export { watchRequest } from './watch-request.js';

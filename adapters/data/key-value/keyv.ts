@@ -1,6 +1,6 @@
 /** A storage adapter for Keyv 5 and 6. It has the contract of version 5, which 6 also accepts. */
 import { WebSocket } from 'ws';
-import type { RpcClientOptions } from '../../node/rpc/client.js';
+import type { RpcClientOptions } from '../../node/rpc/internal.js';
 import { limits } from '../store/internal.js';
 import type { KeyValueStore } from './client-types.js';
 import { keyValueClient } from './client.js';

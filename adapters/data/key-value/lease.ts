@@ -14,7 +14,7 @@ import {
   timer,
 } from 'rxjs';
 import { LeaseEnded } from '../../errors.js';
-import { randomInteger } from '../../node/replica/requests/command-log.js';
+import { randomInteger } from '../../node/replica/internal.js';
 import type { Operation } from '../store/internal.js';
 import type { Lease } from './typed-transactions.js';
 

@@ -18,14 +18,17 @@ import {
   take,
   timer,
 } from 'rxjs';
-import type { LogIndex } from '../../../lib/position.js';
-import type { Receiver } from '../../clock/virtual-time.js';
-import { converting, promiseOf } from '../../clock/virtual-time.js';
+import type { LogIndex } from '../../../lib/index.js';
+import type { Receiver } from '../../clock/internal.js';
+import { converting, promiseOf } from '../../clock/internal.js';
 import { NotApplied } from '../../errors.js';
-import type { NodeHandle } from '../../node/replica/handle.js';
-import type { NodeAnswer, NodeRequest } from '../../node/replica/protocol.js';
-import type { ReplicaNode } from '../../node/replica/replica-node.js';
-import { failureError } from '../../node/rpc/protocol.js';
+import type {
+  NodeAnswer,
+  NodeHandle,
+  NodeRequest,
+  ReplicaNode,
+} from '../../node/replica/internal.js';
+import { failureError } from '../../node/rpc/internal.js';
 import type { Records, Store } from '../store/internal.js';
 import { purposeOf, upgradeCheck } from './ask.js';
 import type { KeyValueStore } from './client-types.js';

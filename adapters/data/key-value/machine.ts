@@ -1,27 +1,24 @@
 /** The key-value store as a machine: clients write its keys directly. */
 import { noop } from 'rxjs';
-import { Slices } from '../store/slices.js';
-import type { Machine, Service } from '../../node/replica/machine.js';
-import { plainService } from '../../node/replica/machine.js';
-import type { NodeView } from '../../node/replica/node-view.js';
-import type { LogItem } from '../../node/replica/requests/command-log.js';
-import { holdWrites } from '../../node/replica/requests/held-writes.js';
-import type { Store, Transaction } from '../store/internal.js';
 import {
+  appDataError,
+  areKeysOfApp,
   decodeTransaction,
   encodeTransaction,
   expireKeys,
+  isCommandOfApp,
   isReadOnly,
   isTransaction,
+  isWriteOfApp,
   OverdueGate,
+  Slices,
   stateOf,
   validateEncoded,
   validateTransaction,
-  appDataError,
-  areKeysOfApp,
-  isCommandOfApp,
-  isWriteOfApp,
 } from '../store/internal.js';
+import type { LogItem, Machine, NodeView, Service } from '../../node/replica/internal.js';
+import { holdWrites, plainService } from '../../node/replica/internal.js';
+import type { Store, Transaction } from '../store/internal.js';
 import { StoreAdmission } from './admission.js';
 import { describeWrite, keyQueries, storeStatus } from './reads.js';
 

@@ -1,15 +1,18 @@
 /** The typed methods of the store, over a connection or on a node of this process. */
 import type { Observable, SchedulerLike } from 'rxjs';
 import { catchError, defer, EMPTY, expand, last, map, takeUntil } from 'rxjs';
-import { stackSafe } from '../../clock/stack-safe.js';
-import { maxDelayMs } from '../../clock/turn-scheduler.js';
-import type { Receiver } from '../../clock/virtual-time.js';
-import { converting, observablePromise, promiseOf } from '../../clock/virtual-time.js';
-import { isolated } from '../../codec/isolation.js';
-import { textCodec } from '../../codec/values.js';
+import {
+  converting,
+  maxDelayMs,
+  observablePromise,
+  promiseOf,
+  stackSafe,
+} from '../../clock/internal.js';
+import type { Receiver } from '../../clock/internal.js';
+import { isolated } from '../../codec/internal.js';
+import { textCodec } from '../../codec/index.js';
 import { errorMessage, LeaseEnded, NotApplied, OutcomeUnknown } from '../../errors.js';
-import { atTheCall } from '../../state-machine/at-the-call.js';
-import { oncePerOutcome } from '../../state-machine/once-per-outcome.js';
+import { atTheCall, oncePerOutcome } from '../../state-machine/internal.js';
 import type {
   Condition,
   KeyChange,

@@ -1,9 +1,8 @@
 /** The options of a store or an app in a user's program. */
-import { ConfigError } from '../../../lib/config.js';
+import { ConfigError } from '../../../lib/index.js';
 import type { ArchiveOptions } from '../archive/options.js';
-import type { NodeOptions } from '../../node/replica/options.js';
-import type { HostOptions } from '../../node/server/options.js';
-import type { ProgramOptions } from '../../node/server/program-options.js';
+import type { NodeOptions } from '../../node/replica/internal.js';
+import type { HostOptions, ProgramOptions } from '../../node/server/internal.js';
 
 type OfReducer =
   | ('reducer' | 'initialState' | 'version' | 'previous' | 'migrate' | 'allowReplayDifferences')

@@ -2,12 +2,12 @@
  * What clients ask of the key-value store, and what it answers: requests and answers of the node
  * protocol, with keys and values in them.
  */
-import type { LogIndex } from '../../../lib/position.js';
-import { DecodeError, packTemporary, unpackList } from '../../codec/message-pack.js';
-import type { RequestId } from '../../node/replica/requests/command-log.js';
-import type { NodeAnswer, NodeRequest } from '../../node/replica/protocol.js';
-import type { Failure } from '../../node/rpc/protocol.js';
-import { isFailure } from '../../node/rpc/protocol.js';
+import type { LogIndex } from '../../../lib/index.js';
+import { DecodeError } from '../../codec/index.js';
+import { packTemporary, unpackList } from '../../codec/internal.js';
+import type { NodeAnswer, NodeRequest, RequestId } from '../../node/replica/internal.js';
+import type { Failure } from '../../node/rpc/internal.js';
+import { isFailure } from '../../node/rpc/internal.js';
 import type { Command, KeyChange, Transaction, TransactionAnswer } from '../store/internal.js';
 import {
   answerOf,

@@ -1,6 +1,6 @@
 /** Lets clients read and watch the keys of a store, whichever machine writes them. */
-import type { MachineStatus, Queries } from '../../node/replica/machine.js';
-import { textOrBase64 } from '../../codec/text.js';
+import type { MachineStatus, Queries } from '../../node/replica/internal.js';
+import { textOrBase64 } from '../../codec/internal.js';
 import type { Store } from '../store/internal.js';
 import {
   decodeCommand,

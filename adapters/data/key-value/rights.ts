@@ -1,9 +1,9 @@
 /** The keys of a request: who may use them, and their lines in the audit log. */
-import { textCodec } from '../../codec/values.js';
-import type { NodeRequest } from '../../node/replica/protocol.js';
-import type { Identity } from '../../node/rpc/identity.js';
-import type { AuditLabels } from '../../node/server/security/audit.js';
-import { printable, printableWord } from '../../codec/text.js';
+import { textCodec } from '../../codec/index.js';
+import type { NodeRequest } from '../../node/replica/internal.js';
+import type { Identity } from '../../node/rpc/internal.js';
+import type { AuditLabels } from '../../node/server/internal.js';
+import { printable, printableWord } from '../../codec/internal.js';
 import type { Check, Key, Operation, Range } from '../store/internal.js';
 import {
   allKeys,

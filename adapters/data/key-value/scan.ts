@@ -1,10 +1,16 @@
 /** Sends the keys with a prefix as they were at one revision, for an export. */
 import { firstValueFrom, timer } from 'rxjs';
-import type { LogIndex } from '../../../lib/position.js';
-import { currentScheduler } from '../../clock/turn-scheduler.js';
-import type { ChangeEncoding, ChangeSource } from '../../node/replica/requests/changes.js';
-import { streamChanges } from '../../node/replica/requests/changes.js';
-import type { Range, Store, StoredEntry, StoredRecord, TransactionAnswer } from '../store/internal.js';
+import type { LogIndex } from '../../../lib/index.js';
+import { currentScheduler } from '../../clock/internal.js';
+import type { ChangeEncoding, ChangeSource } from '../../node/replica/internal.js';
+import { streamChanges } from '../../node/replica/internal.js';
+import type {
+  Range,
+  Store,
+  StoredEntry,
+  StoredRecord,
+  TransactionAnswer,
+} from '../store/internal.js';
 import { FrozenRange, keyBytesOf, revisionAt, revisionOf, valueOf } from '../store/internal.js';
 import { maxKeptBytes } from './watch.js';
 

@@ -1,5 +1,5 @@
 /** Transactions as users write them, with their own types of keys and values. */
-import type { Codec } from '../../codec/values.js';
+import type { Codec } from '../../codec/index.js';
 import { NotApplied } from '../../errors.js';
 import type {
   Check,

@@ -1,14 +1,13 @@
 /** A watch that reconnects: it reports each change exactly once, also when nodes are lost. */
 import type { Observable } from 'rxjs';
 import { defer } from 'rxjs';
-import { currentScheduler } from '../../clock/turn-scheduler.js';
-import type { LogIndex } from '../../../lib/position.js';
+import { currentScheduler } from '../../clock/internal.js';
+import type { LogIndex } from '../../../lib/index.js';
 import { errorMessage } from '../../errors.js';
-import type { NodeAnswer, NodeRequest } from '../../node/replica/protocol.js';
-import { nodeProtocol } from '../../node/replica/protocol.js';
-import type { FollowOptions, Reader } from '../../node/rpc/follow.js';
-import { follow, Forbidden, Unavailable } from '../../node/rpc/follow.js';
-import { FollowedHistory } from '../../node/rpc/followed-history.js';
+import type { NodeAnswer, NodeRequest } from '../../node/replica/internal.js';
+import { nodeProtocol } from '../../node/replica/internal.js';
+import type { FollowOptions, Reader } from '../../node/rpc/internal.js';
+import { follow, FollowedHistory, Forbidden, Unavailable } from '../../node/rpc/internal.js';
 import type { NamedAnswer, WatchRequest } from './protocol.js';
 import { decodeWatchAnswer, toNodeRequest } from './protocol.js';
 import { named } from './watch-request.js';

@@ -1,5 +1,5 @@
 /** What a user asks to watch, and which parts of the answers belong to it. */
-import { isCount } from '../../node/replica/requests/command-log.js';
+import { isCount } from '../../node/replica/internal.js';
 import type { KeyChange } from '../store/internal.js';
 import { allKeys, contains, positionAfter, toKey } from '../store/internal.js';
 import type { Watched, WatchOptions } from './client-types.js';

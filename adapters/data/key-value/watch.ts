@@ -1,10 +1,14 @@
 /** Reports the changes of keys to a client, starting at an index of the log. */
 import { firstValueFrom, timer } from 'rxjs';
-import type { LogIndex } from '../../../lib/position.js';
-import { currentScheduler } from '../../clock/turn-scheduler.js';
-import type { ChangeEncoding, ChangeSource } from '../../node/replica/requests/changes.js';
-import { streamChanges } from '../../node/replica/requests/changes.js';
-import type { CommandBatch, RecentCommands } from '../../node/replica/recent-commands.js';
+import type { LogIndex } from '../../../lib/index.js';
+import { currentScheduler } from '../../clock/internal.js';
+import type {
+  ChangeEncoding,
+  ChangeSource,
+  CommandBatch,
+  RecentCommands,
+} from '../../node/replica/internal.js';
+import { streamChanges } from '../../node/replica/internal.js';
 import type { KeyChange, Range, Records } from '../store/internal.js';
 import {
   decodeCommit,

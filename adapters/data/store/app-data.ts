@@ -1,8 +1,8 @@
 /** Recognizes the data of an app. A plain store would let any write bypass its schemas. */
-import { DecodeError } from '../../codec/values.js';
+import { DecodeError } from '../../codec/index.js';
 import { ReducerVersionError } from '../../errors.js';
-import type { Pieces } from '../../node/replica/machine.js';
-import { headOf } from '../../node/replica/state/snapshot-head.js';
+import type { Pieces } from '../../node/replica/internal.js';
+import { headOf } from '../../node/replica/internal.js';
 import type { Command } from './commands.js';
 import { numberBytes, readNumber, toKey } from './keys.js';
 import { valueOf } from './record.js';

@@ -1,5 +1,5 @@
 /** The commands of the key-value store, and their bytes: written once by the client, and logged. */
-import { DecodeError } from '../../codec/values.js';
+import { DecodeError } from '../../codec/index.js';
 
 /** The longest key, in bytes. */
 export const maxKeyBytes = 64 << 10;

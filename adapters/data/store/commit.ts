@@ -1,7 +1,8 @@
 /** What a write has changed. Indexes, live queries and watches all follow these commits. */
 import type { OperatorFunction } from 'rxjs';
 import { mergeMap } from 'rxjs';
-import { DecodeError, packTemporary, unpackList } from '../../codec/message-pack.js';
+import { DecodeError } from '../../codec/index.js';
+import { packTemporary, unpackList } from '../../codec/internal.js';
 import { decodeCommand } from './commands.js';
 import type { Key } from './keys.js';
 import { toBytes } from './keys.js';

@@ -1,5 +1,5 @@
 /**
- * The face of the store. The key-value machine and apps import nothing else of this folder.
+ * What other folders use of the store.
  *
  * - `Records` (records.ts) is the contract for ordered records. `engine/` implements it in memory,
  *   and `disk/` in a file.
@@ -16,8 +16,9 @@ export {
   isSnapshotOfApp,
   isWriteOfApp,
 } from './app-data.js';
-export type { Command, Condition } from './commands.js';
 export {
+  type Command,
+  type Condition,
   decodeCommand,
   encodeCommand,
   maxKeyBytes,
@@ -28,49 +29,47 @@ export {
   validateEncoded,
   validateKey,
 } from './commands.js';
-export type { Change, KeyChange } from './commit.js';
-export { changesOf, changesUnder, decodeCommit } from './commit.js';
-export type { OpenPageFile } from '../../storage/page-file.js';
+export { type Change, changesOf, changesUnder, decodeCommit, type KeyChange } from './commit.js';
 export { createStore } from './disk/file-store.js';
 export { atDeadlines, expireKeys } from './expiry/deadlines.js';
 export { OverdueGate } from './expiry/overdue.js';
 export { FrozenRange } from './frozen-range.js';
-export type { Key, Range } from './keys.js';
 export {
   allKeys,
   contains,
   intersect,
+  type Key,
   keyAfter,
   numberBytes,
   numberKey,
   onlyKey,
+  type Range,
+  readNumber,
   toBytes,
   toKey,
   withPrefix,
-  readNumber,
   writeNumber,
 } from './keys.js';
 export { stateOf } from './machine-state.js';
-export type { Overlay } from './overlay.js';
-export { addedBy, newOverlay, scanWith } from './overlay.js';
-export type { Fields, StoredRecord } from './record.js';
+export { addedBy, newOverlay, type Overlay, scanWith } from './overlay.js';
 export {
   expiryOf,
+  type Fields,
   fieldsOf,
   headBytes,
   keyBytesOf,
   keyOf,
   noValue,
   revisionOf,
+  type StoredRecord,
   toRecord,
   valueOf,
 } from './record.js';
-export type { Records } from './records.js';
-export { bytesPerKey } from './records.js';
+export { bytesPerKey, type Records } from './records.js';
+export { sliceMs, Slices, TimeSlice } from './slices.js';
 export { scanSnapshot, snapshotWith } from './snapshot-records.js';
 export { Sorter } from './sorter.js';
-export type { Derivation } from './store.js';
-export { Store } from './store.js';
+export { type Derivation, Store } from './store.js';
 export {
   answerOf,
   decodeTransaction,
@@ -81,21 +80,19 @@ export {
   timeOf,
 } from './transactions/encoding.js';
 export { growthOf } from './transactions/execution.js';
-export type {
-  Check,
-  Operation,
-  OperationResult,
-  StoredEntry,
-  Transaction,
-  TransactionAnswer,
-} from './transactions/transaction.js';
 export {
+  type Check,
   isReadOnly,
   limits,
+  type Operation,
+  type OperationResult,
   positionAfter,
   rangesOf,
   revisionAt,
   stepName,
+  type StoredEntry,
+  type Transaction,
+  type TransactionAnswer,
   validateLength,
   validateTransaction,
 } from './transactions/transaction.js';

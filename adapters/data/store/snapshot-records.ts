@@ -2,8 +2,8 @@
  * Reads and changes the keys in the snapshot of a node, with one piece in memory. Its store must
  * have transactions, as that of an app always has.
  */
-import type { Pieces } from '../../node/replica/machine.js';
-import { headOf } from '../../node/replica/state/snapshot-head.js';
+import type { Pieces } from '../../node/replica/internal.js';
+import { headOf } from '../../node/replica/internal.js';
 import { firstRevision } from './engine/keyspace.js';
 import { keysOfPiece, pieceOfKeys } from './engine/snapshot-pieces.js';
 import type { Key, Range } from './keys.js';

@@ -2,7 +2,7 @@
  * Sorts any number of records in bounded memory. It sorts them in runs of a few thousand, stores
  * each run as long values in a tree, and merges the runs. On disk, that tree is in the file.
  */
-import { joinBytes } from '../../codec/containers.js';
+import { joinBytes } from '../../codec/internal.js';
 import type { Key } from './keys.js';
 import { numberKey } from './keys.js';
 import type { Fields, StoredRecord } from './record.js';

@@ -6,30 +6,20 @@
  */
 import type { Observable } from 'rxjs';
 import { BehaviorSubject, distinctUntilChanged, Subject } from 'rxjs';
-import type { LogIndex } from '../../../lib/position.js';
-import { DecodeError } from '../../codec/values.js';
+import type { LogIndex } from '../../../lib/index.js';
+import { DecodeError } from '../../codec/index.js';
 import { NotApplied } from '../../errors.js';
 import type {
   Applied,
-  Budget,
-  Limit,
   Loader,
   MachineFormat,
-  OtherLimit,
   Pause,
   Pieces,
   StateFile,
 } from '../../node/replica/internal.js';
-import {
-  budgetNotice,
-  FileFault,
-  logFormats,
-  onNode,
-  plainFormat,
-  remedyFor,
-  smallestNode,
-} from '../../node/replica/internal.js';
-import type { CommandPosition } from '../../state-machine/options.js';
+import type { Budget, CommandPosition, Limit, OtherLimit } from '../../state-machine/internal.js';
+import { budgetNotice, onNode, remedyFor, smallestNode } from '../../state-machine/internal.js';
+import { FileFault, logFormats, plainFormat } from '../../node/replica/internal.js';
 import type { Command, Result } from './commands.js';
 import { decodeCommand, results } from './commands.js';
 import type { Change, Commit } from './commit.js';

@@ -2,8 +2,8 @@
  * Side effects of commands, such as a mail: on the leader only, and at least once. The state lists
  * the commands whose effects are not done yet, so a new leader continues where the old one stopped.
  */
-import type { CommandPosition } from '../../state-machine/options.js';
-import { requireOutcome } from '../../state-machine/options.js';
+import type { CommandPosition } from '../../state-machine/internal.js';
+import { requireOutcome } from '../../state-machine/internal.js';
 import { declareMisreads, fieldsOf, misreadBy } from '../reducer/state/misread.js';
 import { viewOf, viewOfFields, views } from '../reducer/state/views.js';
 import type { ReplicaPart, Slice } from './slices.js';

@@ -2,9 +2,9 @@
  * The locks, jobs and rates of release 0.1, whose logs need these reducers. Releases up to 0.8
  * could write such logs.
  */
-import { ConfigError } from '../../../lib/config.js';
+import { ConfigError } from '../../../lib/index.js';
 import type { PreviousReducer } from '../reducer/state/versions.js';
-import { commandsPerEntry } from '../../state-machine/options.js';
+import { commandsPerEntry } from '../../state-machine/internal.js';
 import type { JobClaim, Jobs } from './jobs.js';
 import { jobs, knownFirings } from './jobs.js';
 import type { LockResult, Locks } from './locks.js';

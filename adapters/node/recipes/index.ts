@@ -3,13 +3,13 @@
  * effects and rate windows leave the state when they end. Jobs and settings stay until they are
  * removed.
  */
-export { ConfigError } from '../../../lib/config.js';
-export type { Role } from '../../../lib/action.js';
+export { ConfigError } from '../../../lib/index.js';
+export type { Role } from '../../../lib/index.js';
 export type { DispatchOptions } from '../reducer/options.js';
 export type { ReadOptions } from '../replica/options.js';
 export type { Select } from '../reducer/select.js';
 export type { ReplicaStatus } from '../replica/status.js';
-export type { CommandPosition, Reducer } from '../../state-machine/options.js';
+export type { CommandPosition, Reducer } from '../../state-machine/internal.js';
 export type { Committed, EffectCommand, WithEffects } from './effects.js';
 export { effects, withEffects } from './effects.js';
 export type { FirstRecipes } from './first-formats.js';

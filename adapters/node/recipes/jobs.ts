@@ -1,5 +1,5 @@
 /** Scheduled jobs that run on one node of the cluster only. */
-import { ConfigError } from '../../../lib/config.js';
+import { ConfigError } from '../../../lib/index.js';
 import type { Observable, ObservableInput } from 'rxjs';
 import {
   catchError,
@@ -16,7 +16,7 @@ import {
   switchMap,
   timer,
 } from 'rxjs';
-import { cancellable } from '../../clock/cancellable.js';
+import { cancellable } from '../../clock/internal.js';
 import { CommandFailed } from '../../errors.js';
 import { declareMisreads } from '../reducer/state/misread.js';
 import { misreads } from './first-misreads.js';

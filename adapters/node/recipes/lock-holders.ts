@@ -3,7 +3,7 @@
  * last one releases it. Those without an owner take turns.
  */
 import { BehaviorSubject, filter, from, Observable, Subscription, take } from 'rxjs';
-import { hasStackRoom } from '../../../lib/stack.js';
+import { hasStackRoom } from '../../../lib/internal.js';
 import { shared } from '../../shared.js';
 import type { LockResult } from './locks.js';
 

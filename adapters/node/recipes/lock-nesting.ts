@@ -7,7 +7,7 @@
  */
 import type { MonoTypeOperatorFunction, Observable } from 'rxjs';
 import { defer, ignoreElements, merge, Subject, takeUntil, tap, timer } from 'rxjs';
-import { upkeepOf } from '../../clock/node-time.js';
+import { upkeepOf } from '../../clock/internal.js';
 import { warningHandlers } from '../replica/warnings.js';
 import { shared } from '../../shared.js';
 import type { ReplicaPart } from './slices.js';

@@ -30,7 +30,7 @@ import {
   timer,
 } from 'rxjs';
 import { wholeState } from '../reducer/state/views.js';
-import { upkeepOf } from '../../clock/node-time.js';
+import { upkeepOf } from '../../clock/internal.js';
 import type { HeldLock, LockCommand, LockResult, Locks } from './locks.js';
 import { entryOf } from './removal.js';
 import type { ReplicaPart } from './slices.js';

@@ -5,15 +5,12 @@
  * Other nodes measure it from when they applied that request, which is later. A request for an
  * expired lock names the last renewal, and is refused if the holder has renewed the lock since.
  */
-import { isInstance } from '../../../lib/brand.js';
-import { ConfigError } from '../../../lib/config.js';
-import { cancellable } from '../../clock/cancellable.js';
-import { upkeepOf } from '../../clock/node-time.js';
-import { stackSafe } from '../../clock/stack-safe.js';
-import { maxDelayMs } from '../../clock/turn-scheduler.js';
+import { isInstance } from '../../../lib/internal.js';
+import { ConfigError } from '../../../lib/index.js';
+import { cancellable, maxDelayMs, stackSafe, upkeepOf } from '../../clock/internal.js';
 import { withPurpose } from '../replica/requests/purpose.js';
 import { shared } from '../../shared.js';
-import { commandsPerEntry } from '../../state-machine/options.js';
+import { commandsPerEntry } from '../../state-machine/internal.js';
 import { declareMisreads } from '../reducer/state/misread.js';
 import { views, viewWithout } from '../reducer/state/views.js';
 import { filterEntries, withEntry } from './copy-names.js';

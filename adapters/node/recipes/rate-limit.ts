@@ -7,7 +7,7 @@
  */
 import type { Observable } from 'rxjs';
 import { AsyncSubject, defer, filter, map, of, repeat, take, tap } from 'rxjs';
-import { observablePromise } from '../../clock/virtual-time.js';
+import { observablePromise } from '../../clock/internal.js';
 import { rateWindows } from './rate-windows.js';
 import type { RateRequest, RateResult, Rates } from './rates.js';
 import type { ReplicaPart } from './slices.js';

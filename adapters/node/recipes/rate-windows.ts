@@ -1,8 +1,7 @@
 /** Measures the age of all rate windows on one node, saves it, and removes ended windows. */
 import type { Observable } from 'rxjs';
 import { catchError, EMPTY, exhaustMap, interval, merge, takeUntil, tap } from 'rxjs';
-import { upkeepOf } from '../../clock/node-time.js';
-import { wallClockOf } from '../../clock/turn-scheduler.js';
+import { upkeepOf, wallClockOf } from '../../clock/internal.js';
 import { CopyQueue } from './copy-queue.js';
 import type { ClockTime, RateRequest, RateResult, Rates, RateUpdate, RateWindow } from './rates.js';
 import { batchOf, onlySaveMs, summaryOf } from './rates.js';

@@ -6,7 +6,7 @@
  */
 import type { SchedulerLike } from 'rxjs';
 import { defer, retry, switchMap, timer } from 'rxjs';
-import { observablePromise } from '../../clock/virtual-time.js';
+import { observablePromise } from '../../clock/internal.js';
 import { CommandFailed, NotApplied } from '../../errors.js';
 import { claimFormat } from '../reducer/state/active-format.js';
 import { logFormats } from '../replica/formats.js';

@@ -9,7 +9,7 @@ import {
   startWith,
   takeUntil,
 } from 'rxjs';
-import { isInstance } from '../../../lib/brand.js';
+import { isInstance } from '../../../lib/internal.js';
 import { afterUpgrade, claimUpgrade, removedName, requireRoom, without } from './removal.js';
 import { requireStorableName } from './slices.js';
 import type { ReplicaPart, Slice } from './slices.js';

@@ -2,8 +2,8 @@
 import type { Replica } from '../reducer/options.js';
 import { selectFrom } from '../reducer/select.js';
 import { shared } from '../../shared.js';
-import type { CommandPosition, Reducer } from '../../state-machine/options.js';
-import { requireOutcome } from '../../state-machine/options.js';
+import type { CommandPosition, Reducer } from '../../state-machine/internal.js';
+import { requireOutcome } from '../../state-machine/internal.js';
 import { declareMisreads, fieldsOf, misreadBy } from '../reducer/state/misread.js';
 import { viewOf, viewOfFields, views } from '../reducer/state/views.js';
 

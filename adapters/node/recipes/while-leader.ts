@@ -1,10 +1,7 @@
 /** Work on the leader only, and the operators that other recipes need, too. */
-import type { Action } from '../../../lib/action.js';
-import type { Node, StatusLink } from '../../../lib/node.js';
-import type { Term } from '../../../lib/position.js';
-import { cancellable } from '../../clock/cancellable.js';
-import { upkeepOf } from '../../clock/node-time.js';
-import { stackSafe } from '../../clock/stack-safe.js';
+import type { Action, Node, Term } from '../../../lib/index.js';
+import type { StatusLink } from '../../../lib/internal.js';
+import { cancellable, stackSafe, upkeepOf } from '../../clock/internal.js';
 import type { ReplicaPart } from './slices.js';
 import type { Observable, ObservableInput } from 'rxjs';
 import {

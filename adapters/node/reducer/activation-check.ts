@@ -2,9 +2,8 @@
  * The leader activates a new version only after it has asked each other member for its own. So on
  * a network without streams, only a cluster of one node can do that.
  */
-import { uniqueNodes } from '../../../lib/cluster-config.js';
-import { ConfigError } from '../../../lib/config.js';
-import type { Network } from '../../network/network.js';
+import { ConfigError, uniqueNodes } from '../../../lib/index.js';
+import type { Network } from '../../network/internal.js';
 import type { Duty } from '../replica/duties/duty.js';
 import { onEach } from '../replica/duties/duty.js';
 import { withoutStreams } from '../replica/peers.js';

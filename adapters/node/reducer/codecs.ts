@@ -1,16 +1,16 @@
 /** The codecs that nodes, clients and observers of a reducer share. */
-import { isolated } from '../../codec/isolation.js';
-import { keepTemporary } from '../../codec/message-pack.js';
-import { faultOfCommand, tooLarge } from '../../codec/plain-command.js';
-import { changeOfCommand, nothingLost } from '../../codec/round-trip.js';
-import type { Codec } from '../../codec/values.js';
 import {
-  byteCodec,
+  changeOfCommand,
   encodeForCopy,
+  faultOfCommand,
+  isolated,
+  keepTemporary,
   limitsOfValueCodec,
-  textCodec,
-  valueCodec,
-} from '../../codec/values.js';
+  nothingLost,
+  tooLarge,
+} from '../../codec/internal.js';
+import type { Codec } from '../../codec/index.js';
+import { byteCodec, textCodec, valueCodec } from '../../codec/index.js';
 import { errorMessage, NotApplied } from '../../errors.js';
 
 /** Bytes for what is replicated. The default of each is `valueCodec()`, for plain values. */

@@ -3,16 +3,16 @@
  * well.
  * `replica` brings a disk and a port, for Node.
  */
-import { ConfigError } from '../../../lib/config.js';
+import { ConfigError } from '../../../lib/index.js';
 import { clientExtensions } from '../replica/extensions.js';
-import type { Returning } from '../../state-machine/options.js';
+import type { Returning } from '../../state-machine/internal.js';
 import { checkActivation } from './activation-check.js';
 import type { CustomReplica, CustomReplicaOptions } from './options.js';
 import { startCustomReplica } from './start-custom.js';
 import { withInlineSnapshot } from './state/first-snapshot.js';
 import { withStreams } from './streams.js';
 
-export { ConfigError } from '../../../lib/config.js';
+export { ConfigError } from '../../../lib/index.js';
 export {
   ChangeRefused,
   CommandFailed,
@@ -28,8 +28,8 @@ export {
 } from '../../errors.js';
 export type { ChangeRefusalReason, Outcome } from '../../errors.js';
 export type { CustomReplica, CustomReplicaOptions, Replica } from './options.js';
-export type { Action } from '../../../lib/action.js';
-export type { AppliedEvent } from '../../state-machine/applied-events.js';
+export type { Action } from '../../../lib/index.js';
+export type { AppliedEvent } from '../../state-machine/internal.js';
 export type { ReplicaBackup } from '../replica/operations.js';
 export { fromRedux } from './from-redux.js';
 export type { PreviousReducer, VersionedReducer } from './state/versions.js';

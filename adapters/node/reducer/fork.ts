@@ -1,12 +1,15 @@
 /** The reducer on the state at the end of the leader's log, for the trial of new commands. */
-import { freezeState, isChangeInPlace, isStateRefusal } from '../../codec/freeze.js';
-import { fingerprintOf } from '../../codec/fingerprint.js';
+import {
+  fingerprintOf,
+  freezeState,
+  isChangeInPlace,
+  isStateRefusal,
+} from '../../codec/internal.js';
 import { errorMessage, NotApplied, ReducerVersionError } from '../../errors.js';
-import { Unrepeatable } from '../../state-machine/checks/unrepeatable.js';
+import { Unrepeatable } from '../../state-machine/internal.js';
 import type { Applied, MachineFork } from '../replica/machine.js';
 import { Unlogged } from '../replica/machine.js';
-import type { CommandCheck } from '../../state-machine/checks/command-check.js';
-import type { CommandPosition } from '../../state-machine/options.js';
+import type { CommandCheck, CommandPosition } from '../../state-machine/internal.js';
 import { ReducerFormat } from './state/active-format.js';
 import type { VersionedState } from './state/versions.js';
 

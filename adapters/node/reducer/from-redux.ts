@@ -1,6 +1,6 @@
 /** Adapts reducers of the form `(state, action) => state`. */
-import { ConfigError } from '../../../lib/config.js';
-import type { Reducer } from '../../state-machine/options.js';
+import { ConfigError } from '../../../lib/index.js';
+import type { Reducer } from '../../state-machine/internal.js';
 
 /**
  * Returns the options `reducer` and `initialState` for a slice of Redux Toolkit, or for any

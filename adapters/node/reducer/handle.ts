@@ -1,9 +1,8 @@
 /** The `Replica` that a program holds. */
 import { BehaviorSubject, filter, map, merge } from 'rxjs';
-import { converting, promiseOf } from '../../clock/virtual-time.js';
+import { converting, promiseOf } from '../../clock/internal.js';
 import { NotApplied } from '../../errors.js';
-import { atTheCall } from '../../state-machine/at-the-call.js';
-import { oncePerOutcome } from '../../state-machine/once-per-outcome.js';
+import { atTheCall, oncePerOutcome } from '../../state-machine/internal.js';
 import type { StartedNode } from '../replica/replica-node.js';
 import { encodeCommand } from './codecs.js';
 import type { ReducerMachine } from './machine.js';

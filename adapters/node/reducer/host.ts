@@ -1,6 +1,6 @@
 /** A reducer on a node with a disk and a port. */
-import { ConfigError } from '../../../lib/config.js';
-import { isPromise } from '../../codec/realms.js';
+import { ConfigError } from '../../../lib/index.js';
+import { isPromise } from '../../codec/internal.js';
 import type { NodeRequest } from '../replica/protocol.js';
 import type { StartedNode } from '../replica/replica-node.js';
 import type { Identity } from '../rpc/identity.js';
@@ -10,8 +10,7 @@ import { hostOptionsOf } from '../server/program-options.js';
 import { replicaOn } from './handle.js';
 import type { ReducerMachine } from './machine.js';
 import { reducerMachine } from './machine.js';
-import { heapLimit } from '../../state-machine/memory/heap-admission.js';
-import { sharedStateSize } from '../../state-machine/memory/heap.js';
+import { heapLimit, sharedStateSize } from '../../state-machine/internal.js';
 import type { Authorize } from '../server/security/rights.js';
 import { kindOf } from '../replica/protocol.js';
 import { VoterHeap } from './memory/voter-heap.js';

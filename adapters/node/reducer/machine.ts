@@ -1,13 +1,19 @@
 /** The user's reducer as a machine. */
 import { filter, take } from 'rxjs';
-import { ConfigError } from '../../../lib/config.js';
-import type { Receiver } from '../../clock/virtual-time.js';
-import { checksumOf, crc32 } from '../../codec/checksum.js';
-import { Fingerprint, fingerprintOf } from '../../codec/fingerprint.js';
-import { freeze, freezeRest, freezeUntried } from '../../codec/freeze.js';
-import type { ImmutableCollection } from '../../codec/immutable.js';
-import { findImmutable } from '../../codec/immutable.js';
-import { encodePieces } from '../../codec/pieces.js';
+import { ConfigError } from '../../../lib/index.js';
+import type { Receiver } from '../../clock/internal.js';
+import {
+  checksumOf,
+  crc32,
+  encodePieces,
+  findImmutable,
+  Fingerprint,
+  fingerprintOf,
+  freeze,
+  freezeRest,
+  freezeUntried,
+} from '../../codec/internal.js';
+import type { ImmutableCollection } from '../../codec/internal.js';
 import { endsNode, errorMessage, ReducerVersionError } from '../../errors.js';
 import { onEach } from '../replica/duties/duty.js';
 import type {
@@ -22,10 +28,15 @@ import { plainService } from '../replica/machine.js';
 import type { NodeView } from '../replica/node-view.js';
 import { holdWrites } from '../replica/requests/held-writes.js';
 import type { RequestId, TriedCommand } from '../replica/requests/command-log.js';
-import type { CommandPosition } from '../../state-machine/options.js';
-import { requireOutcome } from '../../state-machine/options.js';
-import { CommandCheck } from '../../state-machine/checks/command-check.js';
-import { ReplayCheck } from '../../state-machine/checks/replay-check.js';
+import type {
+  Capacity,
+  CommandPosition,
+  HeapAdmission,
+  HeapBudget,
+  HeapLimit,
+  StateMemory,
+} from '../../state-machine/internal.js';
+import { CommandCheck, ReplayCheck, requireOutcome } from '../../state-machine/internal.js';
 import { SlowReducerWarning } from './checks/slow-reducer.js';
 import type { ReplicaCodecs } from './codecs.js';
 import { codecsOf } from './codecs.js';
@@ -33,14 +44,7 @@ import type { ReducerOptions } from './options.js';
 import { ReducerFormat, withFormat } from './state/active-format.js';
 import type { VersionedReducer } from './state/versions.js';
 import { VersionedState } from './state/versions.js';
-import type { Capacity } from '../../state-machine/memory/budget.js';
 import { decodeState } from './state/decode-state.js';
-import type {
-  HeapAdmission,
-  HeapBudget,
-  HeapLimit,
-  StateMemory,
-} from '../../state-machine/memory/heap-admission.js';
 import { describeStricterRule, mayBeOfFirstRelease } from './checks/first-rules.js';
 import type { Accept, Outcome, Place, Reduce } from './fork.js';
 import { ReducerFork } from './fork.js';

@@ -14,10 +14,9 @@ import {
   startWith,
   tap,
 } from 'rxjs';
-import { currentScheduler } from '../../clock/turn-scheduler.js';
-import type { LogIndex } from '../../../lib/position.js';
-import { freeze } from '../../codec/freeze.js';
-import { findImmutable } from '../../codec/immutable.js';
+import { currentScheduler } from '../../clock/internal.js';
+import type { LogIndex } from '../../../lib/index.js';
+import { findImmutable, freeze } from '../../codec/internal.js';
 import { StateDigest } from '../replica/state/state-digest.js';
 import { errorMessage, ReducerVersionError } from '../../errors.js';
 import type { WebSocketClass } from '../rpc/connection.js';
@@ -26,7 +25,7 @@ import type { FollowOptions, Reader } from '../rpc/follow.js';
 import { follow } from '../rpc/follow.js';
 import type { HistoryCheck } from '../rpc/followed-history.js';
 import { FollowedHistory } from '../rpc/followed-history.js';
-import { backoffMs } from '../../network/network.js';
+import { backoffMs } from '../../network/internal.js';
 import type { EntriesUpdate, NodeAnswer, NodeRequest, ReplicaUpdate } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
 import type { CommandBatch } from '../replica/recent-commands.js';
@@ -35,7 +34,7 @@ import { codecsOf } from './codecs.js';
 import type { Select } from './select.js';
 import { selectFrom } from './select.js';
 import { type StateDecoder, stateDecoder } from './state/decode-state.js';
-import type { Returning } from '../../state-machine/options.js';
+import type { Returning } from '../../state-machine/internal.js';
 import type { VersionedReducer } from './state/versions.js';
 import { VersionedState } from './state/versions.js';
 

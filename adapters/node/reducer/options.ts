@@ -1,8 +1,7 @@
 /** The interface of a replica, and its options. */
 import type { Observable } from 'rxjs';
-import type { Action } from '../../../lib/action.js';
-import type { NodeId } from '../../../lib/position.js';
-import type { PeerStreams } from '../../network/channel/streams.js';
+import type { Action, NodeId } from '../../../lib/index.js';
+import type { PeerStreams } from '../../network/internal.js';
 import type { NodeHandle } from '../replica/handle.js';
 import type { NodeOperations } from '../replica/operations.js';
 import type {
@@ -12,8 +11,8 @@ import type {
   NodeOptions,
   ReadOptions,
 } from '../replica/options.js';
-import type { AppliedEvent } from '../../state-machine/applied-events.js';
-import type { Store } from '../../storage/store.js';
+import type { AppliedEvent } from '../../state-machine/internal.js';
+import type { Store } from '../../storage/index.js';
 import type { ReplicaCodecs } from './codecs.js';
 import type { Select } from './select.js';
 import type { VersionedReducer } from './state/versions.js';

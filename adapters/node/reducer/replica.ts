@@ -1,11 +1,11 @@
 /** A replicated reducer on Node, with a disk and a port. */
-import type { Returning } from '../../state-machine/options.js';
+import type { Returning } from '../../state-machine/internal.js';
 import type { ReplicaOptions } from './host.js';
 import { hostReplica } from './host.js';
 import type { Replica } from './options.js';
 import { withStreams } from './streams.js';
 
-export { ConfigError } from '../../../lib/config.js';
+export { ConfigError } from '../../../lib/index.js';
 export {
   ChangeRefused,
   CommandFailed,
@@ -24,15 +24,14 @@ export type { ReplicaStatus } from '../replica/status.js';
 export type { ReadOptions } from '../replica/options.js';
 export type { DispatchOptions, Replica } from './options.js';
 export type { ClientRequest, ReplicaOptions } from './host.js';
-export type { Action } from '../../../lib/action.js';
-export type { AppliedEvent } from '../../state-machine/applied-events.js';
+export type { Action } from '../../../lib/index.js';
+export type { AppliedEvent, CommandPosition, Reducer } from '../../state-machine/internal.js';
 export type { Select } from './select.js';
 export type { ReplicaBackup } from '../replica/operations.js';
 export { fromRedux } from './from-redux.js';
 export type { PreviousReducer, VersionedReducer } from './state/versions.js';
-export type { CommandPosition, Reducer } from '../../state-machine/options.js';
-export { StoreError } from '../../storage/store.js';
-export type { StoreFault } from '../../storage/store.js';
+export { StoreError } from '../../storage/index.js';
+export type { StoreFault } from '../../storage/index.js';
 export type { HostEvent } from '../server/events.js';
 export { ListenError } from '../server/listen.js';
 export type { Meter } from '../server/monitoring/open-telemetry.js';

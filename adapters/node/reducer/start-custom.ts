@@ -1,21 +1,20 @@
 /** A reducer on a store and a network of the user. */
 import type { Observable } from 'rxjs';
 import { filter, identity, map, merge, noop, take } from 'rxjs';
-import { ConfigError } from '../../../lib/config.js';
-import { warnOfPromise } from '../../clock/diagram-promises.js';
+import { ConfigError, ofType } from '../../../lib/index.js';
+import { warnOfPromise } from '../../clock/internal.js';
 import type { CustomNodeOptions } from '../replica/custom-node.js';
 import { startCustomNode } from '../replica/custom-node.js';
 import { onEach } from '../replica/duties/duty.js';
 import { notMemberNotice } from '../replica/duties/membership-check.js';
 import type { NodeView } from '../replica/node-view.js';
 import type { StartedNode } from '../replica/replica-node.js';
-import type { Store } from '../../storage/store.js';
+import type { Store } from '../../storage/index.js';
 import { replicaOn } from './handle.js';
 import type { ReducerMachine } from './machine.js';
 import type { CustomReplica, CustomReplicaOptions, AddedName } from './options.js';
 import type { withInlineSnapshot } from './state/first-snapshot.js';
 import { reducerMachine } from './machine.js';
-import { ofType } from '../../../lib/selectors.js';
 
 type ByteStore = Store<Uint8Array, Uint8Array>;
 

@@ -1,16 +1,16 @@
 /** `applied$` and `action$` of a replica. A room has its own, so its page lacks this file. */
 import { merge, noop, Subject } from 'rxjs';
-import type { Action } from '../../../lib/action.js';
-import { ensure } from '../../../lib/invariant.js';
-import { shareNode } from '../../../lib/selectors.js';
+import type { Action } from '../../../lib/index.js';
+import { ensure } from '../../../lib/internal.js';
+import { shareNode } from '../../../lib/index.js';
 import { onEach } from '../replica/duties/duty.js';
 import type { Applied, Machine, Pieces, Service } from '../replica/machine.js';
 import type { NodeView } from '../replica/node-view.js';
 import { operationsOf } from '../replica/operations.js';
 import type { StartedNode } from '../replica/replica-node.js';
 import type { StatusTracker } from '../replica/status.js';
-import { AppliedEvents } from '../../state-machine/applied-events.js';
-import type { CommandPosition } from '../../state-machine/options.js';
+import { AppliedEvents } from '../../state-machine/internal.js';
+import type { CommandPosition } from '../../state-machine/internal.js';
 import { ReducerMachine } from './machine.js';
 import type { Replica, AddedName } from './options.js';
 

@@ -20,7 +20,7 @@ import {
   tap,
   timer,
 } from 'rxjs';
-import { uniqueNodes } from '../../../lib/cluster-config.js';
+import { uniqueNodes } from '../../../lib/index.js';
 import { errorMessage } from '../../errors.js';
 import type { Members } from '../replica/formats.js';
 import { abilities, lacking } from '../replica/formats.js';

@@ -2,8 +2,8 @@
 import type { Socket } from 'node:net';
 import type { SchedulerLike, Subscription } from 'rxjs';
 import type { WebSocket } from 'ws';
-import { decodeText, encodeText, relaySender } from '../../network/channel/text-frames.js';
-import { closeCode, pulse } from '../../network/websocket/connection.js';
+import { decodeText, encodeText, relaySender } from '../../network/internal.js';
+import { closeCode, pulse } from '../../network/websocket/internal.js';
 import type { RelayClient, RelayEvent, RelayRefusalReason } from './events.js';
 import { adviceOf, causeOf, pausedEvent, refusedEvent } from './events.js';
 import type { RelayLimits } from './options.js';

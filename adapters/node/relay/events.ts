@@ -1,5 +1,5 @@
 /** The events of a relay, and the words of its refusals. No event has the query of a URL. */
-import { toJson } from '../../codec/text.js';
+import { toJson } from '../../codec/internal.js';
 import type { RelayLimits } from './options.js';
 
 /** Why the relay has refused or closed a connection: a limit by its name, or another cause. */

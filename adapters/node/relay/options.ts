@@ -2,7 +2,7 @@
 import type { IncomingMessage, Server } from 'node:http';
 import { Server as NetServer } from 'node:net';
 import type { SchedulerLike } from 'rxjs';
-import { ConfigError } from '../../../lib/config.js';
+import { ConfigError } from '../../../lib/index.js';
 import { validateAllowedOrigin } from '../server/access.js';
 import type { Address } from '../server/listen.js';
 import { parseAddress, validateAddress } from '../server/listen.js';

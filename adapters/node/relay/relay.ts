@@ -4,10 +4,14 @@ import { createServer } from 'node:http';
 import { Server as TlsServer } from 'node:tls';
 import type { Subscriber } from 'rxjs';
 import { Observable } from 'rxjs';
-import { ConfigError } from '../../../lib/config.js';
-import { currentScheduler } from '../../clock/turn-scheduler.js';
-import { isFromThisMachine, isLoopbackAddress } from '../../network/websocket/loopback.js';
-import { claimPath, pathsBelow } from '../../network/websocket/upgrade.js';
+import { ConfigError } from '../../../lib/index.js';
+import { currentScheduler } from '../../clock/internal.js';
+import {
+  claimPath,
+  isFromThisMachine,
+  isLoopbackAddress,
+  pathsBelow,
+} from '../../network/websocket/internal.js';
 import type { Address } from '../server/listen.js';
 import { backlog, httpTimeouts, ListenError } from '../server/listen.js';
 import type { RelayEvent } from './events.js';
@@ -17,7 +21,7 @@ import { isAllowedOrigin } from './origins.js';
 import { Buffers } from './outbox.js';
 import { Rooms } from './rooms.js';
 
-export { ConfigError } from '../../../lib/config.js';
+export { ConfigError } from '../../../lib/index.js';
 export { ListenError } from '../server/listen.js';
 export type { RelayClient, RelayEvent, RelayRefusalReason } from './events.js';
 export type { Admission, RelayLimits, RelayOptions } from './options.js';

@@ -1,7 +1,7 @@
 /** The client for the node protocol. `client`, `keyValueClient` and the command line add codecs. */
 import { firstValueFrom, timer } from 'rxjs';
-import type { Codec } from '../../codec/values.js';
-import { makesNewBytes } from '../../codec/values.js';
+import type { Codec } from '../../codec/index.js';
+import { makesNewBytes } from '../../codec/internal.js';
 import { errorMessage, NotApplied } from '../../errors.js';
 import type { ClientSettings } from '../rpc/client.js';
 import { RpcClient } from '../rpc/client.js';

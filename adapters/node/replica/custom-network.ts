@@ -1,12 +1,10 @@
 /** What a node adds to the network of the user. */
 import type { MonoTypeOperatorFunction, SchedulerLike } from 'rxjs';
 import { defer, filter, Subscription } from 'rxjs';
-import { positionedEntries } from '../../../lib/entries.js';
-import type { NetworkInput } from '../../../lib/input.js';
-import { hasInputShape } from '../../../lib/shapes.js';
-import { checkedOperator } from '../../../lib/loop.js';
-import type { PeerStreams } from '../../network/channel/streams.js';
-import type { Network } from '../../network/network.js';
+import { positionedEntries } from '../../../lib/index.js';
+import type { NetworkInput } from '../../../lib/index.js';
+import { checkedOperator, hasInputShape } from '../../../lib/internal.js';
+import type { Network, PeerStreams } from '../../network/internal.js';
 import type { OnAnswer } from '../rpc/forwarding.js';
 import { connectToPeer, servePeer } from '../rpc/peer-connection.js';
 import type { Devices, NodeOptions } from './options.js';

@@ -1,7 +1,7 @@
 /** A node on a store and a network of the user, or of a test. */
-import { nodeTime } from '../../clock/node-time.js';
-import { inlineSnapshots } from '../../codec/snapshot-store.js';
-import type { Store } from '../../storage/store.js';
+import { nodeTime } from '../../clock/internal.js';
+import { inlineSnapshots } from '../../codec/internal.js';
+import type { Store } from '../../storage/index.js';
 import { customNetwork } from './custom-network.js';
 import type { Extensions } from './extensions.js';
 import type { Devices, NodeOptions } from './options.js';

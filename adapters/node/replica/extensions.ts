@@ -5,8 +5,7 @@
  * Without extensions, a node has only what a member of a room needs.
  * `marble-tests/bundles.slow.test.ts` checks that a page has no code of an extension.
  */
-import type { Priority } from '../../../lib/config.js';
-import type { NodeId } from '../../../lib/position.js';
+import type { NodeId, Priority } from '../../../lib/index.js';
 import type { Addresses } from './duties/address-book.js';
 import { Administration } from './duties/administration.js';
 import type { nameHistory } from './duties/history-naming.js';

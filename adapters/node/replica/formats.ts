@@ -2,7 +2,7 @@
  * The formats that members exchange, and what a member must report before the others use one.
  * `older-members.ts` says which releases share a cluster.
  */
-import type { NodeId } from '../../../lib/position.js';
+import type { NodeId } from '../../../lib/index.js';
 import type { NodeStatus } from './node-status.js';
 
 /** The first two numbers of the package's version. */

@@ -1,10 +1,8 @@
 /** What a program can do with its node, whatever that replicates. */
 import type { Observable, SchedulerLike } from 'rxjs';
 import { distinctUntilChanged, map } from 'rxjs';
-import type { Role } from '../../../lib/action.js';
-import type { NodeId } from '../../../lib/position.js';
-import { withoutContext } from '../../clock/start-context.js';
-import { promiseOf } from '../../clock/virtual-time.js';
+import type { NodeId, Role } from '../../../lib/index.js';
+import { promiseOf, withoutContext } from '../../clock/internal.js';
 import { errorMessage, NotApplied } from '../../errors.js';
 import { validateVoters } from './protocol.js';
 import type { StartedNode } from './replica-node.js';

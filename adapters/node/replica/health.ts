@@ -1,12 +1,17 @@
 /** What a node knows about the voters that the cluster can count on. It is part of its status. */
 import * as v from 'valibot';
-import type { Action } from '../../../lib/action.js';
-import type { ClusterConfig } from '../../../lib/cluster-config.js';
-import { isJointConsensus, isVoter, noCluster, uniqueNodes } from '../../../lib/cluster-config.js';
-import type { Priority } from '../../../lib/config.js';
-import type { AppendEntriesReply } from '../../../lib/message.js';
-import type { LogIndex, NodeId, Term } from '../../../lib/position.js';
-import type { NetworkEvent } from '../../network/network.js';
+import type {
+  Action,
+  AppendEntriesReply,
+  ClusterConfig,
+  LogIndex,
+  NodeId,
+  Priority,
+  Term,
+} from '../../../lib/index.js';
+import { isJointConsensus, isVoter, uniqueNodes } from '../../../lib/index.js';
+import { noCluster } from '../../../lib/internal.js';
+import type { NetworkEvent } from '../../network/internal.js';
 
 const ids = v.array(v.string());
 

@@ -1,7 +1,6 @@
 /** The contract between a node and what keeps a copy of its log. */
 import type { Observable, SchedulerLike } from 'rxjs';
-import type { LogEntries } from '../../../lib/entries.js';
-import type { LogIndex, LogPosition, NodeId, Term } from '../../../lib/position.js';
+import type { LogEntries, LogIndex, LogPosition, NodeId, Term } from '../../../lib/index.js';
 import type { Pieces } from './machine.js';
 import type { ArchiveStatus } from './node-status.js';
 

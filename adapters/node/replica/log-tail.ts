@@ -1,7 +1,6 @@
 /** The end of the log, as the core has it. */
-import { positionedEntries } from '../../../lib/entries.js';
-import type { Node } from '../../../lib/node.js';
-import type { LogIndex, LogPosition, Term } from '../../../lib/position.js';
+import { positionedEntries } from '../../../lib/index.js';
+import type { LogIndex, LogPosition, Node, Term } from '../../../lib/index.js';
 
 export interface LogTail {
   /** The last entry, even when it is not among `entries`. */

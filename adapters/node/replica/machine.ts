@@ -13,11 +13,15 @@
  */
 import type { Observable, SchedulerLike } from 'rxjs';
 import { noop, of } from 'rxjs';
-import type { LogIndex, Term } from '../../../lib/position.js';
-import type { Receiver } from '../../clock/virtual-time.js';
-import type { Fingerprint } from '../../codec/fingerprint.js';
-import type { ApplyCheck, CommandPosition } from '../../state-machine/options.js';
-import type { ReplayMarkStore } from '../../codec/replay-marks.js';
+import type { LogIndex, Term } from '../../../lib/index.js';
+import type { Receiver } from '../../clock/internal.js';
+import type { Fingerprint, ReplayMarkStore } from '../../codec/internal.js';
+import type {
+  ApplyCheck,
+  Budget,
+  Capacity,
+  CommandPosition,
+} from '../../state-machine/internal.js';
 import type { Duty } from './duties/duty.js';
 import type { StateFile } from './file/state-file.js';
 import type { NodeStatus } from './node-status.js';
@@ -25,7 +29,6 @@ import type { NodeView } from './node-view.js';
 import type { QueryRequest } from './protocol.js';
 import type { ChangeSource } from './requests/changes.js';
 import type { LoggedCommand, LogItem, RequestId, TriedCommand } from './requests/command-log.js';
-import type { Budget, Capacity } from '../../state-machine/memory/budget.js';
 import type { Loader } from './state/loader.js';
 import type { MachineHead } from './state/snapshot-head.js';
 

@@ -1,7 +1,7 @@
 /** What a node gets from its door. These parts exist before the store is open. */
 import type { Observable } from 'rxjs';
-import type { Adapters } from '../../../lib/loop.js';
-import type { NodeTime } from '../../clock/node-time.js';
+import type { Adapters } from '../../../lib/index.js';
+import type { NodeTime } from '../../clock/internal.js';
 import type { Addresses } from './duties/address-book.js';
 import type { NodeOptions } from './options.js';
 import type { Connect } from './peers.js';

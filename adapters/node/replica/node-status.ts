@@ -1,6 +1,6 @@
 /** What a node reports about itself to clients and other nodes. It is sent as JSON. */
 import * as v from 'valibot';
-import { DecodeError } from '../../codec/values.js';
+import { DecodeError } from '../../codec/index.js';
 import { healthSchema } from './health.js';
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));

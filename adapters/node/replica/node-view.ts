@@ -1,8 +1,6 @@
 /** What a machine and a duty see of a running node: Observables and functions. */
 import type { Observable, SchedulerLike } from 'rxjs';
-import type { Action } from '../../../lib/action.js';
-import type { Input } from '../../../lib/input.js';
-import type { LogPosition, NodeId } from '../../../lib/position.js';
+import type { Action, Input, LogPosition, NodeId } from '../../../lib/index.js';
 import type { StateMachine } from '../../state-machine/state-machine.js';
 import type { Members } from './formats.js';
 import type { Batch } from './operators/unloading.js';

@@ -9,11 +9,9 @@
  */
 import type { Observable } from 'rxjs';
 import { delayWhen, EMPTY, identity, mergeWith, pipe, race, Subject, takeUntil, tap } from 'rxjs';
-import type { Action, CommitNotes } from '../../../lib/action.js';
-import type { Priority } from '../../../lib/config.js';
-import type { Input } from '../../../lib/input.js';
-import type { Adapters } from '../../../lib/loop.js';
-import { loop } from '../../../lib/loop.js';
+import type { Action, Adapters, Input, Priority } from '../../../lib/index.js';
+import type { CommitNotes } from '../../../lib/internal.js';
+import { loop } from '../../../lib/index.js';
 import { alongside, onEach } from './duties/duty.js';
 import type { MemberLimits } from './duties/member-limits.js';
 import { ownDuties } from './duties/own-duties.js';

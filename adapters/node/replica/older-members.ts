@@ -11,14 +11,10 @@
  */
 import type { Observable, OperatorFunction } from 'rxjs';
 import { exhaustMap, filter, from, interval, map, merge, mergeMap, pipe, Subject } from 'rxjs';
-import type { NetworkAction } from '../../../lib/action.js';
-import type { ClusterConfig } from '../../../lib/cluster-config.js';
-import { isMember } from '../../../lib/cluster-config.js';
-import { ConfigError } from '../../../lib/config.js';
-import type { NetworkInput } from '../../../lib/input.js';
-import type { NodeId } from '../../../lib/position.js';
-import { hasQuorum } from '../../../lib/quorum.js';
-import type { LineageCheck } from '../../network/network.js';
+import type { ClusterConfig, NetworkAction, NetworkInput, NodeId } from '../../../lib/index.js';
+import { ConfigError, isMember } from '../../../lib/index.js';
+import { hasQuorum } from '../../../lib/internal.js';
+import type { LineageCheck } from '../../network/internal.js';
 import { onEach } from './duties/duty.js';
 import { isOlder, oldestRelease, release } from './formats.js';
 import type { NodeStatus } from './node-status.js';

@@ -1,8 +1,8 @@
 /** What the program of a replica does as its operator. A page of a room lacks this file. */
-import { validateNodeId } from '../../../lib/cluster-config.js';
-import type { LogIndex, LogPosition, NodeId } from '../../../lib/position.js';
-import { promiseOf } from '../../clock/virtual-time.js';
-import { packBackup } from '../../codec/replica-backup.js';
+import { validateNodeId } from '../../../lib/internal.js';
+import type { LogIndex, LogPosition, NodeId } from '../../../lib/index.js';
+import { promiseOf } from '../../clock/internal.js';
+import { packBackup } from '../../codec/internal.js';
 import { CommandFailed, errorMessage, NotApplied, NotLeader, RequestError } from '../../errors.js';
 import type { NodeAnswer, SnapshotUpdate } from './protocol.js';
 import type { ReplicaNode } from './replica-node.js';

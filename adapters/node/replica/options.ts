@@ -1,16 +1,24 @@
 /** The options of a node, and the devices on which it runs. */
 import type { Observable, OperatorFunction, SchedulerLike } from 'rxjs';
-import type { Limits, Priority, Recovered } from '../../../lib/config.js';
-import type { ClockAction, NetworkAction } from '../../../lib/action.js';
-import type { ClockInput, Input, NetworkInput } from '../../../lib/input.js';
-import type { NodeId } from '../../../lib/position.js';
-import type { ElectionTimeout } from '../../clock/clock.js';
-import type { SnapshotStore } from '../../codec/snapshot-store.js';
+import type {
+  ClockAction,
+  ClockInput,
+  Input,
+  Limits,
+  NetworkAction,
+  NetworkInput,
+  NodeId,
+  Priority,
+  Recovered,
+} from '../../../lib/index.js';
+import type { ElectionTimeout } from '../../clock/internal.js';
+import type { SnapshotStore } from '../../codec/internal.js';
 import type { Connection } from '../rpc/connection.js';
 import type { Failure } from '../rpc/protocol.js';
 import type { Measure } from './requests/local-request.js';
-import type { SnapshotPolicy, StateMachineLimits } from '../../state-machine/options.js';
-import type { CommandReader, Store } from '../../storage/store.js';
+import type { SnapshotPolicy, StateMachineLimits } from '../../state-machine/internal.js';
+import type { CommandReader } from '../../storage/internal.js';
+import type { Store } from '../../storage/index.js';
 import type { Duty } from './duties/duty.js';
 import type { OwnView } from './duties/own-view.js';
 import type { LogArchiver } from './log-archiver.js';

@@ -3,9 +3,9 @@
  * the answers also arrive in a marble diagram.
  */
 import { catchError, concat, defer, finalize, map, of, switchMap, toArray } from 'rxjs';
-import { uniqueNodes } from '../../../lib/cluster-config.js';
-import type { NodeId } from '../../../lib/position.js';
-import { observablePromise, promiseOf } from '../../clock/virtual-time.js';
+import { uniqueNodes } from '../../../lib/index.js';
+import type { NodeId } from '../../../lib/index.js';
+import { observablePromise, promiseOf } from '../../clock/internal.js';
 import type { Connection } from '../rpc/connection.js';
 import { CannotForward } from '../rpc/forwarding.js';
 import type { Members } from './formats.js';

@@ -1,9 +1,10 @@
 /**
  * What clients and other nodes ask of a node, and what it answers. Every replica has this protocol.
  */
-import { clusterOf, validateConfig, validateNodeId } from '../../../lib/cluster-config.js';
-import type { LogIndex, LogPosition, NodeGeneration, NodeId, Term } from '../../../lib/position.js';
-import { DecodeError } from '../../codec/values.js';
+import { clusterOf } from '../../../lib/index.js';
+import { validateConfig, validateNodeId } from '../../../lib/internal.js';
+import type { LogIndex, LogPosition, NodeGeneration, NodeId, Term } from '../../../lib/index.js';
+import { DecodeError } from '../../codec/index.js';
 import type { ChangeRefusalReason } from '../../errors.js';
 import { changeRefusalReasons, changeRefusalCodes } from '../../errors.js';
 import { partsOfAddress } from '../rpc/address.js';

@@ -2,9 +2,9 @@
  * The commands that were applied last, for clients that follow the state. A command that changed
  * nothing is null in its batch.
  */
-import type { LogIndex, LogPosition, Term } from '../../../lib/position.js';
+import type { LogIndex, LogPosition, Term } from '../../../lib/index.js';
 import { packListApart } from '../rpc/flat-list.js';
-import { pack, unpackList } from '../../codec/message-pack.js';
+import { pack, unpackList } from '../../codec/internal.js';
 
 export interface CommandBatch {
   readonly term: Term;

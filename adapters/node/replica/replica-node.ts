@@ -4,16 +4,20 @@
  */
 import type { SchedulerLike } from 'rxjs';
 import { noop, pipe, ReplaySubject } from 'rxjs';
-import { validateNodeId } from '../../../lib/cluster-config.js';
-import { ConfigError, priorityOf } from '../../../lib/config.js';
-import { ensure } from '../../../lib/invariant.js';
-import type { LogIndex, NodeId } from '../../../lib/position.js';
-import { nodeClock, nodeTime } from '../../clock/node-time.js';
-import { patienceAdvice, patienceText, warnOfPatience } from '../../clock/patience-warning.js';
-import { captureContext } from '../../clock/start-context.js';
-import { promiseOf } from '../../clock/virtual-time.js';
-import { warnOfWaiting } from '../../clock/waiting-warning.js';
-import { maxDelayMs } from '../../network/network.js';
+import { ensure, priorityOf, validateNodeId } from '../../../lib/internal.js';
+import { ConfigError } from '../../../lib/index.js';
+import type { LogIndex, NodeId } from '../../../lib/index.js';
+import {
+  captureContext,
+  nodeClock,
+  nodeTime,
+  patienceAdvice,
+  patienceText,
+  promiseOf,
+  warnOfPatience,
+  warnOfWaiting,
+} from '../../clock/internal.js';
+import { maxDelayMs } from '../../network/internal.js';
 import type { Failure } from '../rpc/protocol.js';
 import type { Addresses } from './duties/address-book.js';
 import type { Extensions } from './extensions.js';

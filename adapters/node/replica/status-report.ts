@@ -1,7 +1,6 @@
 /** Projects the status of a node for other nodes, clients, the dashboard and the gauges. */
-import { uniqueNodes } from '../../../lib/cluster-config.js';
-import type { Progress } from '../../../lib/node.js';
-import type { NodeId } from '../../../lib/position.js';
+import { uniqueNodes } from '../../../lib/index.js';
+import type { NodeId, Progress } from '../../../lib/index.js';
 import { ownAbilities } from './formats.js';
 import type { LogTail } from './log-tail.js';
 import { tailOf } from './log-tail.js';

@@ -9,14 +9,19 @@ import {
   Subject,
   switchMap,
 } from 'rxjs';
-import type { Action, Role } from '../../../lib/action.js';
-import type { ClusterConfig } from '../../../lib/cluster-config.js';
-import { isMember, noCluster } from '../../../lib/cluster-config.js';
-import type { Priority } from '../../../lib/config.js';
-import type { Input } from '../../../lib/input.js';
-import type { LogIndex, NodeId, Term } from '../../../lib/position.js';
-import type { RaftStatus } from '../../../lib/status.js';
-import { refineStatus } from '../../../lib/status.js';
+import type {
+  Action,
+  ClusterConfig,
+  Input,
+  LogIndex,
+  NodeId,
+  Priority,
+  RaftStatus,
+  Role,
+  Term,
+} from '../../../lib/index.js';
+import { isMember } from '../../../lib/index.js';
+import { noCluster, refineStatus } from '../../../lib/internal.js';
 import type { HealthTracker } from './health.js';
 
 export interface ReplicaStatus {

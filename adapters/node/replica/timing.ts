@@ -1,11 +1,11 @@
 /** The timers and the waits of a node that follow from its option `electionTimeoutMs`. */
-import type { ElectionTimeout, ElectionTimes } from '../../clock/clock.js';
+import type { ElectionTimeout, ElectionTimes } from '../../clock/internal.js';
 import {
   defaultElectionTimeoutMs,
   defaultHeartbeatMs,
   electionTimesOf,
-} from '../../clock/clock.js';
-import { maxDelayMs } from '../../clock/turn-scheduler.js';
+  maxDelayMs,
+} from '../../clock/internal.js';
 
 export interface Timing {
   readonly electionTimeoutMs: ElectionTimes;

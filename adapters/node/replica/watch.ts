@@ -4,10 +4,9 @@
  */
 import type { Observable } from 'rxjs';
 import { filter, firstValueFrom, fromEvent, switchMap, takeUntil, timer } from 'rxjs';
-import type { LogIndex } from '../../../lib/position.js';
-import { currentScheduler } from '../../clock/turn-scheduler.js';
-import type { Receiver } from '../../clock/virtual-time.js';
-import { promiseOf } from '../../clock/virtual-time.js';
+import type { LogIndex } from '../../../lib/index.js';
+import { currentScheduler, promiseOf } from '../../clock/internal.js';
+import type { Receiver } from '../../clock/internal.js';
 import type { Machine } from './machine.js';
 import type {
   EntriesUpdate,

@@ -1,7 +1,7 @@
 /** Keeps a digest of the state while clients watch it, so that they can check their own state. */
 import { Subscription } from 'rxjs';
-import type { LogIndex } from '../../../lib/position.js';
-import { currentScheduler } from '../../clock/turn-scheduler.js';
+import type { LogIndex } from '../../../lib/index.js';
+import { currentScheduler } from '../../clock/internal.js';
 import { StateDigest } from './state/state-digest.js';
 import type { ChangeSource } from './requests/changes.js';
 

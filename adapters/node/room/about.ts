@@ -1,6 +1,6 @@
 /** The `about` of a member as a text, for its announcements and for its note in the log. */
-import { ConfigError } from '../../../lib/config.js';
-import { valueCodec } from '../../codec/values.js';
+import { ConfigError } from '../../../lib/index.js';
+import { valueCodec } from '../../codec/index.js';
 import { errorMessage } from '../../errors.js';
 import { maxAboutBytes } from './limits.js';
 

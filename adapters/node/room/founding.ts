@@ -8,7 +8,7 @@
  */
 import type { Observable } from 'rxjs';
 import { filter, interval, map, of, skip, startWith, switchMap, take, takeWhile } from 'rxjs';
-import { isInDiagram } from '../../clock/turn-scheduler.js';
+import { isInDiagram } from '../../clock/internal.js';
 import { onEach } from '../replica/duties/duty.js';
 import type { OwnView } from '../replica/duties/own-view.js';
 import type { Identity } from './identity.js';

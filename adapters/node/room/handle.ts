@@ -26,10 +26,10 @@ import {
   timeout,
   timer,
 } from 'rxjs';
-import type { NodeId } from '../../../lib/position.js';
-import { observablePromise } from '../../clock/virtual-time.js';
+import type { NodeId } from '../../../lib/index.js';
+import { observablePromise } from '../../clock/internal.js';
 import { NotApplied, NotLeader, OutcomeUnknown } from '../../errors.js';
-import { oncePerOutcome } from '../../state-machine/once-per-outcome.js';
+import { oncePerOutcome } from '../../state-machine/internal.js';
 import { decodeAbout } from './about.js';
 import type { RunningMember } from './member.js';
 import { beginNewHistory } from './new-history.js';

@@ -7,11 +7,10 @@
  */
 import type { Observable } from 'rxjs';
 import { AsyncSubject, defer, filter, map, mergeWith, Subject, tap } from 'rxjs';
-import type { HardState, StorageAction } from '../../../lib/action.js';
-import type { NodeId } from '../../../lib/position.js';
-import { crc32 } from '../../codec/checksum.js';
+import type { HardState, NodeId, StorageAction } from '../../../lib/index.js';
+import { crc32 } from '../../codec/internal.js';
 import { randomHex } from '../rpc/history.js';
-import { StoreError } from '../../storage/store.js';
+import { StoreError } from '../../storage/index.js';
 import type { RoomStore } from './options.js';
 
 export interface Identity {

@@ -1,9 +1,8 @@
 /** Heartbeats and their replies are most of the traffic of an idle room, so it sends fewer. */
 import type { SchedulerLike } from 'rxjs';
 import { defer, filter, mergeWith, Subject, tap } from 'rxjs';
-import type { ClockAction } from '../../../lib/action.js';
-import type { Adapters } from '../../../lib/loop.js';
-import { clock } from '../../clock/clock.js';
+import type { Adapters, ClockAction } from '../../../lib/index.js';
+import { clock } from '../../clock/index.js';
 import { electionTimes, idleHeartbeatMs } from './limits.js';
 
 /**

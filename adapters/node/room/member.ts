@@ -21,22 +21,15 @@ import {
   ReplaySubject,
   Subject,
 } from 'rxjs';
-import type { Action } from '../../../lib/action.js';
-import type { ClusterConfig } from '../../../lib/cluster-config.js';
-import { isVoter, sameIds, uniqueNodes } from '../../../lib/cluster-config.js';
-import { ConfigError } from '../../../lib/config.js';
-import type { Input } from '../../../lib/input.js';
-import type { NodeId } from '../../../lib/position.js';
-import { hasQuorum } from '../../../lib/quorum.js';
-import { ofType, shareNode } from '../../../lib/selectors.js';
-import { ticks } from '../../clock/ticks.js';
-import { fingerprintOf } from '../../codec/fingerprint.js';
-import { byteCodec } from '../../codec/values.js';
+import type { Action, ClusterConfig, Input, NodeId } from '../../../lib/index.js';
+import { ConfigError, isVoter, ofType, shareNode, uniqueNodes } from '../../../lib/index.js';
+import { hasQuorum, sameIds } from '../../../lib/internal.js';
+import { ticks } from '../../clock/internal.js';
+import { fingerprintOf } from '../../codec/internal.js';
+import { byteCodec } from '../../codec/index.js';
 import { Overloaded } from '../../errors.js';
-import { networkOnChannels } from '../../network/channel/assemble.js';
-import { channelSettingsOf } from '../../network/channel/options.js';
-import type { Link } from '../../network/channel/link.js';
-import type { NetworkEvent } from '../../network/network.js';
+import { channelSettingsOf, networkOnChannels } from '../../network/internal.js';
+import type { Link, NetworkEvent } from '../../network/internal.js';
 import type { Replica, AddedName } from '../reducer/options.js';
 import { startCustomReplica } from '../reducer/start-custom.js';
 import { onEach } from '../replica/duties/duty.js';

@@ -21,9 +21,9 @@ import {
   timeout,
   timer,
 } from 'rxjs';
-import { isJointConsensus, isMember, sameIds } from '../../../lib/cluster-config.js';
-import type { NodeId } from '../../../lib/position.js';
-import { hasQuorum } from '../../../lib/quorum.js';
+import { isJointConsensus, isMember } from '../../../lib/index.js';
+import { hasQuorum, sameIds } from '../../../lib/internal.js';
+import type { NodeId } from '../../../lib/index.js';
 import type { OwnView } from '../replica/duties/own-view.js';
 import type { CurrentConfig } from '../replica/status.js';
 import { electionTimes, maxMembers, maxVoters, tickMs } from './limits.js';

@@ -5,9 +5,8 @@
  */
 import type { Observable } from 'rxjs';
 import { filter, first, merge, switchMap, take, timer } from 'rxjs';
-import { clusterOf } from '../../../lib/cluster-config.js';
-import { entriesOf } from '../../../lib/entries.js';
-import type { AppendEntriesCall } from '../../../lib/message.js';
+import { clusterOf, entriesOf } from '../../../lib/index.js';
+import type { AppendEntriesCall } from '../../../lib/index.js';
 import { NotApplied } from '../../errors.js';
 import { onEach } from '../replica/duties/duty.js';
 import type { NodeView } from '../replica/node-view.js';

@@ -1,12 +1,10 @@
 /** The interface of a room, and its options. */
 import type { Observable, SchedulerLike } from 'rxjs';
-import type { Action, Role } from '../../../lib/action.js';
-import type { Adapters } from '../../../lib/loop.js';
-import type { NodeId } from '../../../lib/position.js';
-import type { PeerChannel } from '../../network/channel/options.js';
+import type { Action, Adapters, NodeId, Role } from '../../../lib/index.js';
+import type { PeerChannel } from '../../network/internal.js';
 import type { ReducerOptions, Replica } from '../reducer/options.js';
-import type { SnapshotPolicy } from '../../state-machine/options.js';
-import type { Store } from '../../storage/store.js';
+import type { SnapshotPolicy } from '../../state-machine/internal.js';
+import type { Store } from '../../storage/index.js';
 
 /** A store for bytes, such as `memoryStore()`. */
 export type RoomStore = Store<Uint8Array, Uint8Array>;

@@ -5,11 +5,10 @@
  */
 import { map, Observable, Subject } from 'rxjs';
 import * as v from 'valibot';
-import { ConfigError } from '../../../lib/config.js';
-import type { NodeId } from '../../../lib/position.js';
-import { origin } from '../../../lib/position.js';
-import { frameVersion } from '../../network/channel/frames.js';
-import type { Channel, Listener, PeerChannel } from '../../network/channel/options.js';
+import { ConfigError, origin } from '../../../lib/index.js';
+import type { NodeId } from '../../../lib/index.js';
+import { frameVersion } from '../../network/internal.js';
+import type { Channel, Listener, PeerChannel } from '../../network/internal.js';
 import { isAbout } from './about.js';
 import type { Identity } from './identity.js';
 import { areRelated, idPattern } from './identity.js';

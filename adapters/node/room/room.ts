@@ -1,21 +1,20 @@
 /** A replicated reducer for a group whose members come and go, with no server but a relay. */
 import { isObservable, Observable } from 'rxjs';
-import { ConfigError } from '../../../lib/config.js';
-import { stackSafe } from '../../clock/stack-safe.js';
-import { defaultScheduler, isInDiagram } from '../../clock/turn-scheduler.js';
-import { byteCodec } from '../../codec/values.js';
-import { maxNameLength } from '../../network/network.js';
-import type { Returning } from '../../state-machine/options.js';
-import { openIndexedDb } from '../../storage/indexed-db.js';
-import { StoreError } from '../../storage/store.js';
+import { ConfigError } from '../../../lib/index.js';
+import { defaultScheduler, isInDiagram, stackSafe } from '../../clock/internal.js';
+import { byteCodec } from '../../codec/index.js';
+import { maxNameLength } from '../../network/internal.js';
+import type { Returning } from '../../state-machine/internal.js';
+import { openIndexedDb } from '../../storage/internal.js';
+import { StoreError } from '../../storage/index.js';
 import { encodeAbout } from './about.js';
 import { roomOn } from './handle.js';
 import { defaultTimeoutMs } from './limits.js';
 import type { Room, RoomOptions, RoomStore } from './options.js';
 import { Runs } from './runs.js';
 
-export type { Action } from '../../../lib/action.js';
-export { ConfigError } from '../../../lib/config.js';
+export type { Action } from '../../../lib/index.js';
+export { ConfigError } from '../../../lib/index.js';
 export {
   CommandFailed,
   NotApplied,
@@ -26,7 +25,7 @@ export {
 } from '../../errors.js';
 export type { DispatchOptions } from '../reducer/options.js';
 export type { ReadOptions } from '../replica/options.js';
-export { StoreError } from '../../storage/store.js';
+export { StoreError } from '../../storage/index.js';
 export type { Applied, Member, Room, RoomOptions, RoomStatus, RoomStore } from './options.js';
 
 /**

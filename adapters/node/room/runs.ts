@@ -23,11 +23,10 @@ import {
   takeUntil,
   tap,
 } from 'rxjs';
-import type { HardState } from '../../../lib/action.js';
-import { isPromise } from '../../codec/realms.js';
-import type { Link } from '../../network/channel/link.js';
-import { linkOf } from '../../network/channel/link.js';
-import type { PeerChannel } from '../../network/channel/options.js';
+import type { HardState } from '../../../lib/index.js';
+import { isPromise } from '../../codec/internal.js';
+import type { Link, PeerChannel } from '../../network/internal.js';
+import { linkOf } from '../../network/internal.js';
 import { hardStateOf, identify, randomId } from './identity.js';
 import type { Settings } from './member.js';
 import { RunningMember } from './member.js';

@@ -1,8 +1,7 @@
 /** What a member shows of its room: the log's members, together with who is online. */
-import type { ClusterConfig } from '../../../lib/cluster-config.js';
-import { isMember, isVoter } from '../../../lib/cluster-config.js';
-import { comparePositions } from '../../../lib/position.js';
-import { hasQuorum } from '../../../lib/quorum.js';
+import type { ClusterConfig } from '../../../lib/index.js';
+import { comparePositions, isMember, isVoter } from '../../../lib/index.js';
+import { hasQuorum } from '../../../lib/internal.js';
 import type { OwnView } from '../replica/duties/own-view.js';
 import type { Identity } from './identity.js';
 import { areRelated } from './identity.js';

@@ -2,9 +2,9 @@
  * Counts the pending requests of a node: those over HTTP, over WebSockets, and of its program. A
  * forwarded request counts for its original client.
  */
-import { FairLimit } from '../../network/fair-limit.js';
-import type { StateMachineLimits } from '../../state-machine/options.js';
-import { defaultLimits } from '../../state-machine/options.js';
+import { FairLimit } from '../../network/internal.js';
+import type { StateMachineLimits } from '../../state-machine/internal.js';
+import { defaultLimits } from '../../state-machine/internal.js';
 
 /** Every release accepts a command of this length. */
 export const defaultMaxCommandBytes = (2 << 20) + (128 << 10);

@@ -3,9 +3,9 @@
  * connection. Any node works, because followers forward requests, but it prefers the leader.
  */
 import { Subscription } from 'rxjs';
-import { currentScheduler } from '../../clock/turn-scheduler.js';
+import { currentScheduler } from '../../clock/internal.js';
 import { ConnectionLost } from '../../errors.js';
-import { backoffMs } from '../../network/network.js';
+import { backoffMs } from '../../network/internal.js';
 import type { ConnectionOptions, Dialer, WebSocketClass } from './connection.js';
 import { SocketConnection } from './connection.js';
 import { FollowedHistory } from './followed-history.js';

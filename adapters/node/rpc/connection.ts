@@ -4,10 +4,9 @@
  */
 import type { Observable, SchedulerLike } from 'rxjs';
 import { Subscription, timer } from 'rxjs';
-import { ticks } from '../../clock/ticks.js';
-import { currentScheduler } from '../../clock/turn-scheduler.js';
-import type { Receiver } from '../../clock/virtual-time.js';
-import { DecodeError } from '../../codec/values.js';
+import { currentScheduler, ticks } from '../../clock/internal.js';
+import type { Receiver } from '../../clock/internal.js';
+import { DecodeError } from '../../codec/index.js';
 import { errorMessage, ConnectionLost } from '../../errors.js';
 import type { HistoryCheck } from './followed-history.js';
 import type { Identity } from './identity.js';

@@ -2,7 +2,7 @@
  * Packs the lists that carry commands: numbers and byte strings. The bytes are those of `pack`.
  * msgpackr compares each byte string with all its extensions, which takes longer than the copy.
  */
-import { pack } from '../../codec/message-pack.js';
+import { pack } from '../../codec/internal.js';
 
 const { constructor: Bytes } = pack(null) as { readonly constructor: object };
 

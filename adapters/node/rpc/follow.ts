@@ -12,8 +12,8 @@ import {
   timeout,
   timer,
 } from 'rxjs';
-import type { LogIndex } from '../../../lib/position.js';
-import { currentScheduler } from '../../clock/turn-scheduler.js';
+import type { LogIndex } from '../../../lib/index.js';
+import { currentScheduler } from '../../clock/internal.js';
 import { errorMessage, NotApplied } from '../../errors.js';
 import type { Dialer } from './connection.js';
 import { SocketConnection } from './connection.js';

@@ -18,21 +18,21 @@ import {
   take,
   timer,
 } from 'rxjs';
-import type { NodeId } from '../../../lib/position.js';
-import { currentScheduler } from '../../clock/turn-scheduler.js';
-import type { Receiver } from '../../clock/virtual-time.js';
-import { isPromise } from '../../codec/realms.js';
+import type { NodeId } from '../../../lib/index.js';
+import { currentScheduler } from '../../clock/internal.js';
+import type { Receiver } from '../../clock/internal.js';
+import { isPromise } from '../../codec/internal.js';
 import {
   CommandFailed,
   CommandTooLarge,
   NotLeader,
-  Refused,
-  RequestError,
   OutcomeUnknown,
   Overloaded,
+  Refused,
+  RequestError,
 } from '../../state-machine/state-machine.js';
 import { errorMessage, StateFull } from '../../errors.js';
-import { Unrepeatable } from '../../state-machine/checks/unrepeatable.js';
+import { Unrepeatable } from '../../state-machine/internal.js';
 import type { Identity } from './identity.js';
 import type { Connection } from './connection.js';
 import type { Failure, Protocol, Typed } from './protocol.js';

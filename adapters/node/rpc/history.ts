@@ -5,7 +5,7 @@
  *     5c1e0f6a9b3d7e42                       the identity of a founding: random
  *     5c1e0f6a9b3d7e42-2205756000-9a41c07e   of a restore of it: the first term, and a random part
  */
-import type { Term } from '../../../lib/position.js';
+import type { Term } from '../../../lib/index.js';
 
 export function foundedHistory(): string {
   return randomHex(8);

@@ -1,6 +1,6 @@
 /** Who sends a request, and what this client may do. */
 import * as v from 'valibot';
-import { DecodeError } from '../../codec/message-pack.js';
+import { DecodeError } from '../../codec/index.js';
 
 /** Each role includes those before it. */
 export const accessRoles = ['read', 'write', 'admin', 'node'] as const;

@@ -19,7 +19,7 @@ import {
   take,
   timeout,
 } from 'rxjs';
-import type { NodeId, Term } from '../../../lib/position.js';
+import type { NodeId, Term } from '../../../lib/index.js';
 import type { SocketConnection } from './connection.js';
 import type { Failure, Typed } from './protocol.js';
 

@@ -4,10 +4,10 @@
  */
 import type { SchedulerLike } from 'rxjs';
 import { filter, interval } from 'rxjs';
-import type { NodeId } from '../../../lib/position.js';
-import { promiseOf } from '../../clock/virtual-time.js';
+import type { NodeId } from '../../../lib/index.js';
+import { promiseOf } from '../../clock/internal.js';
 import { ConnectionLost, errorMessage } from '../../errors.js';
-import type { PeerStream, PeerStreams } from '../../network/channel/streams.js';
+import type { PeerStream, PeerStreams } from '../../network/internal.js';
 import type { OnAnswer } from './forwarding.js';
 import { CannotForward } from './forwarding.js';
 import type { Connection } from './connection.js';

@@ -13,9 +13,10 @@
  * All frames are MessagePack, on WebSockets at the path `/client`. Raft messages use another path
  * and format. The name of the WebSocket subprotocol is the version.
  */
-import type { NodeId } from '../../../lib/position.js';
+import type { NodeId } from '../../../lib/index.js';
 import { packList } from './flat-list.js';
-import { DecodeError, unpackList } from '../../codec/message-pack.js';
+import { DecodeError } from '../../codec/index.js';
+import { unpackList } from '../../codec/internal.js';
 import { errorMessage, StateFull } from '../../errors.js';
 import type { RequestError } from '../../state-machine/state-machine.js';
 import {

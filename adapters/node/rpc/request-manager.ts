@@ -1,8 +1,8 @@
 /** The pending requests of one connection: gathers them into frames, and matches the answers. */
 import type { SchedulerLike } from 'rxjs';
 import { Observable } from 'rxjs';
-import { turnScheduler } from '../../clock/turn-scheduler.js';
-import type { Receiver } from '../../clock/virtual-time.js';
+import { turnScheduler } from '../../clock/index.js';
+import type { Receiver } from '../../clock/internal.js';
 import { ConnectionLost } from '../../errors.js';
 import { PendingMap } from '../../pending-map.js';
 import type { HistoryCheck } from './followed-history.js';

@@ -4,7 +4,7 @@
  */
 import type { SchedulerLike } from 'rxjs';
 import { Subscription } from 'rxjs';
-import { maxDelayMs } from '../../clock/turn-scheduler.js';
+import { maxDelayMs } from '../../clock/internal.js';
 import type { Failure } from './protocol.js';
 
 /** What a request takes of the limits. */

@@ -1,9 +1,14 @@
 /** The node's side of one client connection: answers requests within limits. */
-import { currentScheduler } from '../../clock/turn-scheduler.js';
+import { currentScheduler } from '../../clock/internal.js';
 import { errorMessage } from '../../errors.js';
-import { closeCode, closeReason, pulse } from '../../network/websocket/connection.js';
-import type { FairLimit } from '../../network/fair-limit.js';
-import { clientOf, isAnonymous } from '../../network/websocket/fair-limit.js';
+import {
+  clientOf,
+  closeCode,
+  closeReason,
+  isAnonymous,
+  pulse,
+} from '../../network/websocket/internal.js';
+import type { FairLimit } from '../../network/internal.js';
 import type { Admission } from './admission.js';
 import { ownProgram } from './admission.js';
 import type { Identity } from './identity.js';

@@ -1,8 +1,8 @@
 /** Accepts WebSockets of clients and forwarding nodes on the path `/client` of a node. */
 import type { IncomingMessage, Server } from 'node:http';
 import { ignoreElements, type Observable, tap } from 'rxjs';
-import { FairLimit } from '../../network/fair-limit.js';
-import { acceptSockets } from '../../network/websocket/upgrade.js';
+import { FairLimit } from '../../network/internal.js';
+import { acceptSockets } from '../../network/websocket/internal.js';
 import { Admission } from './admission.js';
 import { anonymous, unidentified } from './identity.js';
 import { RefusalOrder } from './refusal-order.js';

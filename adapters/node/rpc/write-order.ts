@@ -7,7 +7,7 @@
  *     new leader      -----------(abc)
  */
 import type { TimestampProvider } from 'rxjs';
-import type { NodeId } from '../../../lib/position.js';
+import type { NodeId } from '../../../lib/index.js';
 import type { Failure } from './protocol.js';
 
 /** After this time without an answer, held commands no longer wait for those under way. */

@@ -1,5 +1,5 @@
 /** Connects an address book with its node. */
-import { uniqueNodes } from '../../../lib/cluster-config.js';
+import { uniqueNodes } from '../../../lib/index.js';
 import type { AddressBookOptions } from '../replica/duties/address-book.js';
 import { AddressBook } from '../replica/duties/address-book.js';
 import type { ReplicaNode } from '../replica/replica-node.js';

@@ -1,6 +1,6 @@
 /** Sends one request to one node, on a new connection. */
 import { errorMessage } from '../../errors.js';
-import type { DialTls } from '../../network/websocket/options.js';
+import type { DialTls } from '../../network/websocket/internal.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
 import { connect } from './node-connection.js';

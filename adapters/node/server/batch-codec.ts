@@ -1,5 +1,5 @@
-import { trusted } from '../../codec/isolation.js';
-import type { Codec } from '../../codec/values.js';
+import { trusted } from '../../codec/internal.js';
+import type { Codec } from '../../codec/index.js';
 import { unpackBatch } from '../replica/requests/command-log.js';
 
 /**

@@ -1,8 +1,7 @@
 /** What a node reports to its operator, and the sentences for it. */
-import type { Role } from '../../../lib/action.js';
-import type { LogIndex, NodeId, Term } from '../../../lib/position.js';
-import type { NetworkEvent } from '../../network/network.js';
-import { oldestProtocolVersion } from '../../network/websocket/handshake.js';
+import type { LogIndex, NodeId, Role, Term } from '../../../lib/index.js';
+import type { NetworkEvent } from '../../network/internal.js';
+import { oldestProtocolVersion } from '../../network/websocket/internal.js';
 import type { UnreachablePeer } from '../replica/duties/address-book.js';
 import { conflictNotice, timeoutOption } from './monitoring/verdict.js';
 import { refusalOf } from '../replica/older-members.js';

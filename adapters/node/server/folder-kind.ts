@@ -4,18 +4,19 @@
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { PositionedEntry } from '../../../lib/entries.js';
-import type { LogPosition } from '../../../lib/position.js';
-import { unpackList } from '../../codec/message-pack.js';
+import type { LogPosition, PositionedEntry } from '../../../lib/index.js';
+import { unpackList } from '../../codec/internal.js';
 import { newestLogFormat, snapshotFormats } from '../replica/formats.js';
 import { isVersion, unpackBatch } from '../replica/requests/command-log.js';
 import { historyNote } from '../replica/state/notes.js';
 import { headOf } from '../replica/state/snapshot-head.js';
-import { readAcknowledged } from '../../storage/disk/acknowledged.js';
-import { hasReplicaMarks } from '../../storage/disk/copy-detection.js';
-import { keyValueMark } from '../../storage/disk/first-release.js';
-import type { LoggedFile } from '../../storage/disk/log-blocks.js';
-import { SnapshotFiles } from '../../storage/disk/snapshot-files.js';
+import {
+  hasReplicaMarks,
+  keyValueMark,
+  readAcknowledged,
+  SnapshotFiles,
+} from '../../storage/disk/internal.js';
+import type { LoggedFile } from '../../storage/disk/internal.js';
 
 export type FolderKind =
   /** `replica()`, a key-value store or an app. */

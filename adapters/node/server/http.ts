@@ -6,8 +6,8 @@ import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'n
 import type { Duplex } from 'node:stream';
 import { firstValueFrom, fromEvent, Observable, race, timer } from 'rxjs';
 import { errorMessage } from '../../errors.js';
-import { FairLimit } from '../../network/fair-limit.js';
-import { clientOf, isSpare, refusalDelayMs } from '../../network/websocket/fair-limit.js';
+import { FairLimit } from '../../network/internal.js';
+import { clientOf, isSpare, refusalDelayMs } from '../../network/websocket/internal.js';
 import type { NodeStatus } from '../replica/protocol.js';
 import { Admission } from '../rpc/admission.js';
 import type { Identity } from '../rpc/identity.js';

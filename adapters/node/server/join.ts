@@ -1,7 +1,7 @@
 /** Finds the name of the cluster that a node joins. */
 import type { Observable } from 'rxjs';
 import { defer, filter, firstValueFrom, map, merge, repeat, take } from 'rxjs';
-import type { DialTls } from '../../network/websocket/options.js';
+import type { DialTls } from '../../network/websocket/internal.js';
 import { peerConnectTimeoutMs } from './node-connection.js';
 import { ownerOf } from '../../storage/disk/disk-store.js';
 import { askStatus } from './ask-node.js';

@@ -1,5 +1,5 @@
 /** Parses addresses, and opens the HTTP server of a node. */
-import { isInstance } from '../../../lib/brand.js';
+import { isInstance } from '../../../lib/internal.js';
 import { isUnspecified, partsOfAddress } from '../rpc/address.js';
 import type { Server } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';

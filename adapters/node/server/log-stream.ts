@@ -1,9 +1,9 @@
 /** Reads a whole log in bounded memory. */
-import type { LogEntries, PositionedEntry } from '../../../lib/entries.js';
-import { lastIndex, positionedEntries } from '../../../lib/entries.js';
-import { ensure } from '../../../lib/invariant.js';
-import type { Codec } from '../../codec/values.js';
-import type { CommandReader } from '../../storage/store.js';
+import type { LogEntries, PositionedEntry } from '../../../lib/index.js';
+import { lastIndex, positionedEntries } from '../../../lib/index.js';
+import { ensure } from '../../../lib/internal.js';
+import type { Codec } from '../../codec/index.js';
+import type { CommandReader } from '../../storage/internal.js';
 
 const stepBytes = 1 << 20;
 

@@ -7,35 +7,40 @@
 import { link, mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { lastValueFrom, of } from 'rxjs';
-import type { ClusterConfig } from '../../../lib/cluster-config.js';
-import { clusterOf } from '../../../lib/cluster-config.js';
-import type { PositionedEntry } from '../../../lib/entries.js';
-import type { LogIndex, LogPosition, NodeId, Term } from '../../../lib/position.js';
-import { writeSnapshot } from '../../codec/snapshot-store.js';
-import { byteCodec } from '../../codec/values.js';
+import type {
+  ClusterConfig,
+  LogIndex,
+  LogPosition,
+  NodeId,
+  PositionedEntry,
+  Term,
+} from '../../../lib/index.js';
+import { clusterOf } from '../../../lib/index.js';
+import { writeSnapshot } from '../../codec/internal.js';
+import { byteCodec } from '../../codec/index.js';
 import type { Pieces } from '../replica/machine.js';
 import { inNewHistory } from '../replica/state/new-history.js';
 import { initialSnapshot } from '../replica/state/snapshot-head.js';
-import { readAcknowledged } from '../../storage/disk/acknowledged.js';
-import { diskStore, ownerOf } from '../../storage/disk/disk-store.js';
-import { markAsCopy } from '../../storage/disk/copy-detection.js';
-import { lockFolder } from '../../storage/disk/folder-lock.js';
 import {
+  lockFolder,
+  markAsCopy,
+  readAcknowledged,
+  recoverLog,
+  renameFile,
   segmentPath,
   segmentsIn,
+  SnapshotFiles,
   storeErrorOf,
   storeFile,
   syncFolder,
-} from '../../storage/disk/folder.js';
+} from '../../storage/disk/internal.js';
+import { diskStore, ownerOf } from '../../storage/disk/disk-store.js';
 import { lengthsOnly, streamEntries } from './log-stream.js';
-import { recoverLog } from '../../storage/disk/log-recovery.js';
-import { SnapshotFiles } from '../../storage/disk/snapshot-files.js';
-import { StoreError } from '../../storage/store.js';
+import { StoreError } from '../../storage/index.js';
 import type { FolderKind } from './folder-kind.js';
 import { isUnreadable, kindOfFolder, unreadableText } from './folder-kind.js';
 import type { SourcePosition } from './start-position.js';
 import { startPosition } from './start-position.js';
-import { renameFile } from '../../storage/disk/system.js';
 
 type Bytes = Uint8Array;
 

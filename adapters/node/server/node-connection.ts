@@ -1,6 +1,6 @@
 /** Connects a Node process to a node: for the command line, and for other nodes. */
-import { openSocket } from '../../network/websocket/connection.js';
-import type { DialTls } from '../../network/websocket/options.js';
+import { openSocket } from '../../network/websocket/internal.js';
+import type { DialTls } from '../../network/websocket/internal.js';
 import type { Connection, ConnectionOptions, Dialer } from '../rpc/connection.js';
 import { SocketConnection } from '../rpc/connection.js';
 import type { Protocol, Typed } from '../rpc/protocol.js';

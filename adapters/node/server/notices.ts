@@ -1,7 +1,7 @@
 /** Tells the operator what needs attention: as events, and as the notice in the status. */
 import type { Observable } from 'rxjs';
 import { filter, merge } from 'rxjs';
-import type { LogIndex } from '../../../lib/position.js';
+import type { LogIndex } from '../../../lib/index.js';
 import { onEach } from '../replica/duties/duty.js';
 import type { NodeView } from '../replica/node-view.js';
 import type { NodeAnswer } from '../replica/protocol.js';

@@ -1,5 +1,5 @@
 /** The options of a node with a folder and a port. */
-import type { NodeId } from '../../../lib/position.js';
+import type { NodeId } from '../../../lib/index.js';
 import type { Pieces } from '../replica/machine.js';
 import type { NodeOptions } from '../replica/options.js';
 import type { ProcedureFigures } from '../replica/procedure-figures.js';

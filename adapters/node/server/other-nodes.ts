@@ -1,16 +1,11 @@
 /** How a node finds the other nodes, and asks them outside of the Raft protocol. */
-import { isMember } from '../../../lib/cluster-config.js';
-import type { NodeId } from '../../../lib/position.js';
+import { isMember } from '../../../lib/index.js';
+import type { NodeId } from '../../../lib/index.js';
 import type { AddressBook } from '../replica/duties/address-book.js';
 import type { ReplicaNode } from '../replica/replica-node.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
-import {
-  connect,
-  isAccessFault,
-  nodeTimeouts,
-  peerConnectTimeoutMs,
-} from './node-connection.js';
+import { connect, isAccessFault, nodeTimeouts, peerConnectTimeoutMs } from './node-connection.js';
 import type { Failure } from '../rpc/protocol.js';
 import { askNode, askStatus } from './ask-node.js';
 import { Survey } from './monitoring/survey.js';

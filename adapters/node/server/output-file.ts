@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { closeSync, fsyncSync, openSync, rmSync, writeSync } from 'node:fs';
 import { lstat, readlink, realpath, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { fileMode, renameFile, syncFolder } from '../../storage/disk/system.js';
+import { fileMode, renameFile, syncFolder } from '../../storage/disk/internal.js';
 import { interruptible } from './interrupt.js';
 
 /** Is synchronous, so that the source waits while a slow target takes the bytes. */

@@ -2,8 +2,8 @@
 import type { Server } from 'node:http';
 import type { Observable } from 'rxjs';
 import { EMPTY, merge } from 'rxjs';
-import type { NodeId } from '../../../lib/position.js';
-import { limitConnections } from '../../network/websocket/fair-limit.js';
+import type { NodeId } from '../../../lib/index.js';
+import { limitConnections } from '../../network/websocket/internal.js';
 import type { NodeAnswer, NodeRequest } from '../replica/protocol.js';
 import { nodeProtocol } from '../replica/protocol.js';
 import { highestMaxCommandBytes } from '../rpc/admission.js';

@@ -1,8 +1,8 @@
 /** The options of a node in a user's program, their checks and their defaults. */
-import { validateNodeId } from '../../../lib/cluster-config.js';
-import { ConfigError } from '../../../lib/config.js';
-import type { NodeId } from '../../../lib/position.js';
-import { defaultMaxFrameBytes } from '../../network/websocket/options.js';
+import { validateNodeId } from '../../../lib/internal.js';
+import { ConfigError } from '../../../lib/index.js';
+import type { NodeId } from '../../../lib/index.js';
+import { defaultMaxFrameBytes } from '../../network/websocket/internal.js';
 import type { CommonOptions } from '../replica/options.js';
 import { isLoopback } from '../rpc/address.js';
 import { validateAllowedHost, validateAllowedOrigin } from './access.js';
@@ -13,7 +13,7 @@ import { parseAddress, validateAddress, validateNodeAddress } from './listen.js'
 import type { Meter } from './monitoring/open-telemetry.js';
 import type { HostOptions } from './options.js';
 import type { SecurityOptions } from './security/security.js';
-import { stripControlChars } from '../../codec/text.js';
+import { stripControlChars } from '../../codec/internal.js';
 
 type Defaults = Required<Pick<HostOptions, 'listen' | 'initialVoters' | 'onEvent'>>;
 

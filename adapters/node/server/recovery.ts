@@ -11,14 +11,19 @@ import { asyncScheduler, identity } from 'rxjs';
 import * as v from 'valibot';
 import type { Machine, Pieces } from '../replica/machine.js';
 import { ReplicatedState } from '../replica/state/replicated-state.js';
-import { readAcknowledged } from '../../storage/disk/acknowledged.js';
-import { fileMode, storeErrorOf, syncFolder, writeWhole } from '../../storage/disk/folder.js';
-import { removeRecordsFile } from '../../storage/disk/records-file.js';
-import { rejectOtherOwner } from '../../storage/records.js';
-import { StoreError } from '../../storage/store.js';
+import {
+  fileMode,
+  readAcknowledged,
+  removeRecordsFile,
+  renameFile,
+  storeErrorOf,
+  syncFolder,
+  writeWhole,
+} from '../../storage/disk/internal.js';
+import { rejectOtherOwner } from '../../storage/internal.js';
+import { StoreError } from '../../storage/index.js';
 import type { NewCluster, StoppedNode } from './new-cluster.js';
 import { keepOldFiles, removeReplaced, withStoppedNode, writeNewCluster } from './new-cluster.js';
-import { renameFile } from '../../storage/disk/system.js';
 
 const fileName = 'recovery';
 const maxStepMs = 5;

@@ -1,11 +1,11 @@
 /** Replies to HTTP clients: bytes or JSON. */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
-import { isSpare } from '../../network/websocket/fair-limit.js';
+import { isSpare } from '../../network/websocket/internal.js';
 import type { NodeStatus } from '../replica/protocol.js';
 import type { EventStream } from './event-stream.js';
 import { streamHeaders } from './event-stream.js';
 import type { Target } from './request.js';
-import { stripControlChars, table } from '../../codec/text.js';
+import { stripControlChars, table } from '../../codec/internal.js';
 import { limitText, unevenLimit } from './monitoring/lowest-limit.js';
 
 export interface Reply {

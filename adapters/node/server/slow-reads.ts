@@ -4,8 +4,8 @@
  */
 import type { SchedulerLike } from 'rxjs';
 import { bufferCount, interval, take } from 'rxjs';
-import type { SnapshotStore } from '../../codec/snapshot-store.js';
-import type { CommandReader } from '../../storage/store.js';
+import type { SnapshotStore } from '../../codec/internal.js';
+import type { CommandReader } from '../../storage/internal.js';
 
 const slowMs = 3000;
 /** Time is counted in ticks, so a blocked event loop counts only once. */

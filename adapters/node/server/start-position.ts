@@ -3,7 +3,7 @@
  * so they must exceed those of the lost cluster, and of earlier restores that the data knows
  * nothing of. Only the clock orders those.
  */
-import type { LogIndex, LogPosition } from '../../../lib/position.js';
+import type { LogIndex, LogPosition } from '../../../lib/index.js';
 
 /** The end of the data from which a cluster is made. */
 export interface SourcePosition extends LogPosition {

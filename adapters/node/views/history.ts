@@ -5,8 +5,7 @@
  *     recorded    lab/recording.ts                    ├─► History ─► ring, logs, story, diagram
  *     live        server/dashboard/page/timeline.ts   ┘
  */
-import type { Role } from '../../../lib/action.js';
-import type { ClusterConfig } from '../../../lib/cluster-config.js';
+import type { ClusterConfig, Role } from '../../../lib/index.js';
 import type { MessageSummary } from './message-kinds.js';
 
 export interface History<View extends NodeView = NodeView> {

@@ -1,6 +1,7 @@
 /** Counts nodes against the voters. While the members change, there are two majorities (§6). */
-import type { ClusterConfig } from '../../../lib/cluster-config.js';
-import { isJointConsensus, noCluster } from '../../../lib/cluster-config.js';
+import type { ClusterConfig } from '../../../lib/index.js';
+import { isJointConsensus } from '../../../lib/index.js';
+import { noCluster } from '../../../lib/internal.js';
 import type { NodeAt } from './history.js';
 import { lastIndexOf } from './history.js';
 

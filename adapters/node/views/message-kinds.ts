@@ -1,6 +1,6 @@
 /** The kinds of messages, with their names and shapes. The colour is that of the term. */
-import { lastIndex } from '../../../lib/entries.js';
-import type { Message } from '../../../lib/message.js';
+import { lastIndex } from '../../../lib/index.js';
+import type { Message } from '../../../lib/index.js';
 
 export type MessageKind =
   | 'preVoteCall'

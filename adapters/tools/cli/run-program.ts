@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { styleText } from 'node:util';
 import { Command, CommanderError } from 'commander';
-import { stripControlCharsInLines, wrapped } from '../../codec/text.js';
+import { stripControlCharsInLines, wrapped } from '../../codec/internal.js';
 import { errorMessage, OutcomeUnknown } from '../../errors.js';
 import { preferLocalApp } from './app/find-app.js';
 import { UsageError } from './shell/input.js';

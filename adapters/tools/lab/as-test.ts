@@ -1,5 +1,5 @@
 /** A run as the text of a vitest test, which passes as pasted. */
-import type { Mark } from '../../node/views/history.js';
+import type { Mark } from '../../node/views/internal.js';
 import type { Run } from './run/history.js';
 import type { Operation, Plan } from './run/plan.js';
 

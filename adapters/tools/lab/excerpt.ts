@@ -2,8 +2,7 @@
  * Finds the elections in recordings or traces, and cuts out the time around one. It does not unpack
  * them: a busy cluster records more turns than a page can replay.
  */
-import { isRecording } from '../../trace/replay.js';
-import { unpackedLength } from '../../trace/text-writer.js';
+import { isRecording, unpackedLength } from '../../trace/internal.js';
 
 /** Changes of roles within this time count as one moment. */
 const electionMs = 2000;

@@ -1,7 +1,7 @@
 /** A part of what real nodes have done, as a text that fits into a test or an address. */
-import type { ReplayedNode } from '../../trace/replay.js';
-import { changesOf, replay } from '../../trace/replay.js';
-import type { RecordedTurn } from '../../trace/recorder.js';
+import type { RecordedTurn, ReplayedNode } from '../../trace/internal.js';
+import { changesOf } from '../../trace/internal.js';
+import { replay } from '../../trace/index.js';
 import { recordedRun } from './recording.js';
 import type { Run } from './run/history.js';
 

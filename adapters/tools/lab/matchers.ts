@@ -11,7 +11,7 @@ import { marbles } from './as-test.js';
 import { linkTo } from './link.js';
 import { isDisagreement } from './run/checks.js';
 import type { Run } from './run/history.js';
-import { latest } from '../../node/views/history.js';
+import { latest } from '../../node/views/internal.js';
 import { limits } from './run/plan.js';
 import { lastValue } from './run/state-machine.js';
 

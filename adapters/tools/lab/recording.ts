@@ -1,9 +1,9 @@
 /** A run from the recordings or traces of real nodes. The page shows it like a simulated one. */
 import { isVoter } from '../../../lib/index.js';
-import { isRecording, traceOfRecordings } from '../../trace/replay.js';
+import { isRecording, traceOfRecordings } from '../../trace/internal.js';
 import { slowWriteMs, withCauses } from './run/causes.js';
 import { Checks } from './run/checks.js';
-import type { LogCell, NodeView, RunEvent } from '../../node/views/history.js';
+import type { LogCell, NodeView, RunEvent } from '../../node/views/internal.js';
 import type { Run } from './run/history.js';
 import type { Sentence } from './run/sentences.js';
 import { sentences } from './run/sentences.js';

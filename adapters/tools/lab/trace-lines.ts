@@ -8,7 +8,7 @@ import type {
   Role,
 } from '../../../lib/index.js';
 import { entriesOf } from '../../../lib/index.js';
-import { summaryOf } from '../../node/views/message-kinds.js';
+import { summaryOf } from '../../node/views/internal.js';
 import type { SentMessage } from './run/history.js';
 
 export interface TracedEntries {

@@ -1,28 +1,41 @@
 /** An app on nodes in memory, with pages, for its tests. */
 import type { Observable, SchedulerLike } from 'rxjs';
 import { asyncScheduler, filter, observeOn } from 'rxjs';
-import type { NodeId } from '../../../lib/position.js';
-import type { CallOptions } from '../../data/app/live/call-options.js';
-import type { Api, PageCalls, Target } from '../../data/app/client/api.js';
-import { apiOf, targetOf } from '../../data/app/client/api.js';
-import type { AppClient } from '../../data/app/client/client.js';
-import { Client } from '../../data/app/client/client.js';
-import type { Socket, SocketEvents } from '../../data/app/client/connection.js';
-import type { AppState } from '../../data/app/data/app-state.js';
-import type { App } from '../../data/app/model/define.js';
-import type { ClientFrame } from '../../data/app/wire/frames.js';
-import { closeCodes } from '../../data/app/wire/frames.js';
-import { nextDue } from '../../data/app/leader/background/timers.js';
-import type { Sessions } from '../../data/app/live/sessions.js';
-import type { LocalApp, UserOf } from '../../data/app/local.js';
-import { assembleApp } from '../../data/app/local.js';
-import type { RuntimeOptions } from '../../data/app/run/runtime.js';
-import { runtimeOf } from '../../data/app/run/runtime.js';
-import type { Caller } from '../../data/app/model/users.js';
-import { callerOf } from '../../data/app/model/users.js';
-import { extendDiagramTo, inBackground } from '../../clock/diagram-end.js';
-import { diagramWarnings } from '../../clock/diagram-promises.js';
-import { isInDiagram, wallClockOf } from '../../clock/turn-scheduler.js';
+import type { NodeId } from '../../../lib/index.js';
+import type {
+  Api,
+  AppClient,
+  AppState,
+  Caller,
+  CallOptions,
+  ClientFrame,
+  LocalApp,
+  PageCalls,
+  RuntimeOptions,
+  Sessions,
+  Socket,
+  SocketEvents,
+  Target,
+  UserOf,
+} from '../../data/app/internal.js';
+import {
+  apiOf,
+  assembleApp,
+  callerOf,
+  Client,
+  closeCodes,
+  nextDue,
+  runtimeOf,
+  targetOf,
+} from '../../data/app/internal.js';
+import type { App } from '../../data/app/index.js';
+import {
+  diagramWarnings,
+  extendDiagramTo,
+  inBackground,
+  isInDiagram,
+  wallClockOf,
+} from '../../clock/internal.js';
 import type { Member, MemoryClusterOptions } from './memory-cluster.js';
 import { MemoryCluster } from './memory-cluster.js';
 import { TimeOfDay } from './time-of-day.js';

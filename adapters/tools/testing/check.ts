@@ -1,7 +1,13 @@
 /** Assertions of the acceptance suites. They throw plain Errors, to work with any test runner. */
-import { differenceOf, marksOf, tagOf } from '../../codec/difference.js';
-import { addsMethods, classOf, kindOf } from '../../codec/plain-command.js';
-import { isRecord } from '../../codec/realms.js';
+import {
+  addsMethods,
+  classOf,
+  differenceOf,
+  isRecord,
+  kindOf,
+  marksOf,
+  tagOf,
+} from '../../codec/internal.js';
 
 /** Throws an Error with the message unless the condition holds. */
 export function check(condition: unknown, message: string): asserts condition {

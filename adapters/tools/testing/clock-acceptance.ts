@@ -4,8 +4,7 @@
  */
 import type { OperatorFunction, SchedulerAction, SchedulerLike, Subscription } from 'rxjs';
 import { Subject, VirtualTimeScheduler } from 'rxjs';
-import type { ClockAction, Role } from '../../../lib/action.js';
-import type { ClockInput } from '../../../lib/input.js';
+import type { ClockAction, ClockInput, Role } from '../../../lib/index.js';
 import { check, checkEqual } from './check.js';
 
 /** A clock that uses the given scheduler, and its durations. */

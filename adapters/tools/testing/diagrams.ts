@@ -3,9 +3,8 @@ import type { Observable, ObservableNotification, SchedulerLike, Subscription } 
 import { asyncScheduler, materialize } from 'rxjs';
 import type { RunHelpers } from 'rxjs/testing';
 import { TestScheduler } from 'rxjs/testing';
-import { diagramWarnings } from '../../clock/diagram-promises.js';
-import { tagOf } from '../../codec/difference.js';
-import { isPromise } from '../../codec/realms.js';
+import { diagramWarnings } from '../../clock/internal.js';
+import { isPromise, tagOf } from '../../codec/internal.js';
 import { same, show } from './check.js';
 import { asEmitted, Expectations } from './expectations.js';
 

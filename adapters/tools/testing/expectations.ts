@@ -1,7 +1,7 @@
 /** Makes sure that each expectation of a diagram is compared, and with what was really emitted. */
 import { Observable } from 'rxjs';
 import type { RunHelpers } from 'rxjs/testing';
-import { isRecord } from '../../codec/realms.js';
+import { isRecord } from '../../codec/internal.js';
 
 type Assertions = Record<string, (...expected: never[]) => void>;
 

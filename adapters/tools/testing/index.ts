@@ -28,11 +28,10 @@ export { ReplicaCluster, type ReplicaClusterOptions } from './replica-cluster.js
 export { AppCluster, type AppClusterOptions } from './app-cluster.js';
 export { KeyValueCluster, type KeyValueClusterOptions } from './key-value-cluster.js';
 export type { Member as ClusterMember } from './memory-cluster.js';
-export type { AppClient } from '../../data/app/client/client.js';
-export type { LocalApp } from '../../data/app/local.js';
-export type { KeyValueNode } from '../../data/key-value/local.js';
-export type { CustomReplica } from '../../node/reducer/options.js';
-export type { AppliedEvent } from '../../state-machine/applied-events.js';
+export type { AppClient, LocalApp } from '../../data/app/internal.js';
+export type { KeyValueNode } from '../../data/key-value/internal.js';
+export type { CustomReplica } from '../../node/reducer/internal.js';
+export type { AppliedEvent } from '../../state-machine/internal.js';
 export { CallHistory, NotDone, type Call } from './linearizability/call-history.js';
 export type { Operation as RecordedCall } from './linearizability/history.js';
 export { clockAcceptance, type ClockUnderTest } from './clock-acceptance.js';

@@ -1,15 +1,10 @@
 /** A key-value store in memory, for the tests of programs that use one. */
 import { asyncScheduler } from 'rxjs';
-import type { NodeId } from '../../../lib/position.js';
-import { extendDiagramTo, inBackground } from '../../clock/diagram-end.js';
-import { wallClockOf } from '../../clock/turn-scheduler.js';
-import type { KeyValueNode } from '../../data/key-value/local.js';
-import { localTransport } from '../../data/key-value/local.js';
-import { keyValueMachine } from '../../data/key-value/machine.js';
-import type { Transport } from '../../data/key-value/methods.js';
-import { storeMethods } from '../../data/key-value/methods.js';
-import type { KeyValueCodecs } from '../../data/key-value/typed-transactions.js';
-import { handleOf } from '../../node/replica/handle.js';
+import type { NodeId } from '../../../lib/index.js';
+import { extendDiagramTo, inBackground, wallClockOf } from '../../clock/internal.js';
+import type { KeyValueCodecs, KeyValueNode, Transport } from '../../data/key-value/internal.js';
+import { keyValueMachine, localTransport, storeMethods } from '../../data/key-value/internal.js';
+import { handleOf } from '../../node/replica/internal.js';
 import { Store } from '../../data/store/internal.js';
 import type { Member, MemoryClusterOptions } from './memory-cluster.js';
 import { MemoryCluster } from './memory-cluster.js';

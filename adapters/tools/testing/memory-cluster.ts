@@ -15,32 +15,38 @@ import {
   Subject,
   take,
 } from 'rxjs';
-import type { NodeId } from '../../../lib/position.js';
-import type { ClockOptions, ElectionTimeout } from '../../clock/clock.js';
-import { clock } from '../../clock/clock.js';
-import { extendDiagram } from '../../clock/diagram-end.js';
-import { observablePromise } from '../../clock/virtual-time.js';
+import type { NodeId } from '../../../lib/index.js';
+import type { ClockOptions } from '../../clock/index.js';
+import type { ElectionTimeout } from '../../clock/internal.js';
+import { clock } from '../../clock/index.js';
+import { extendDiagram, observablePromise } from '../../clock/internal.js';
 import { ConnectionLost } from '../../errors.js';
 import type { MemoryNetworkOptions } from '../../network/memory-network.js';
 import { memoryNetwork, partition } from '../../network/memory-network.js';
-import type { CustomReplica } from '../../node/reducer/options.js';
-import type { CustomNodeOptions } from '../../node/replica/custom-node.js';
-import { startCustomNode } from '../../node/replica/custom-node.js';
-import { clientExtensions } from '../../node/replica/extensions.js';
-import { largeData } from '../../node/replica/large-data.js';
-import type { Machine } from '../../node/replica/machine.js';
-import type { NodeOptions } from '../../node/replica/options.js';
-import type { ReplicaNode, StartedNode } from '../../node/replica/replica-node.js';
-import type { Store } from '../../storage/store.js';
-import type { NodeAnswer, NodeRequest } from '../../node/replica/protocol.js';
-import { nodeProtocol } from '../../node/replica/protocol.js';
-import type { Connection } from '../../node/rpc/connection.js';
+import type { CustomReplica } from '../../node/reducer/internal.js';
+import type {
+  CustomNodeOptions,
+  Machine,
+  NodeAnswer,
+  NodeOptions,
+  NodeRequest,
+  ReplicaNode,
+  StartedNode,
+} from '../../node/replica/internal.js';
+import {
+  clientExtensions,
+  largeData,
+  nodeProtocol,
+  startCustomNode,
+} from '../../node/replica/internal.js';
+import type { Store } from '../../storage/index.js';
+import type { Connection } from '../../node/rpc/internal.js';
 import {
   decodeAnswer,
   decodeRequests,
   encodeAnswer,
   encodeRequest,
-} from '../../node/rpc/protocol.js';
+} from '../../node/rpc/internal.js';
 import { MemoryDisk, memoryStore } from '../../storage/memory-store.js';
 
 type Bytes = Uint8Array;

@@ -4,14 +4,15 @@
  */
 import type { OperatorFunction, Subscription } from 'rxjs';
 import { Subject } from 'rxjs';
-import type { NetworkAction } from '../../../lib/action.js';
-import { clusterOf } from '../../../lib/cluster-config.js';
-import { entriesOf } from '../../../lib/entries.js';
-import type { NetworkInput } from '../../../lib/input.js';
-import type { Message } from '../../../lib/message.js';
-import type { NodeId, Term } from '../../../lib/position.js';
-import { origin } from '../../../lib/position.js';
-import type { Snapshot } from '../../../lib/snapshot.js';
+import type {
+  Message,
+  NetworkAction,
+  NetworkInput,
+  NodeId,
+  Snapshot,
+  Term,
+} from '../../../lib/index.js';
+import { clusterOf, entriesOf, origin } from '../../../lib/index.js';
 import { check, checkEqual } from './check.js';
 
 /** A new network with the nodes `a`, `b` and `c`, and `nowhere`, which never listens. */

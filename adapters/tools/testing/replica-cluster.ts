@@ -1,10 +1,10 @@
 /** A cluster of replicas in memory, for the tests of programs that use them. */
-import type { NodeId } from '../../../lib/position.js';
+import type { NodeId } from '../../../lib/index.js';
 import type { CustomReplica, CustomReplicaOptions } from '../../node/reducer/custom-replica.js';
 import { customReplica } from '../../node/reducer/custom-replica.js';
 import type { MemoryClusterOptions } from './memory-cluster.js';
 import { MemoryCluster } from './memory-cluster.js';
-import type { Returning } from '../../state-machine/options.js';
+import type { Returning } from '../../state-machine/internal.js';
 
 type Given =
   'electionTimeoutMs' | 'reducer' | 'initialState' | 'id' | 'store' | 'scheduler' | 'streams';

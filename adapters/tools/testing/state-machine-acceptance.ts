@@ -4,13 +4,14 @@
  */
 import type { OperatorFunction } from 'rxjs';
 import { filter, firstValueFrom, ReplaySubject, Subject } from 'rxjs';
-import type { StateMachineAction } from '../../../lib/action.js';
-import { clusterOf } from '../../../lib/cluster-config.js';
-import type { LogEntry } from '../../../lib/entries.js';
-import { entriesOf, lastPosition } from '../../../lib/entries.js';
-import type { StateMachineInput } from '../../../lib/input.js';
-import type { LogPosition, Term } from '../../../lib/position.js';
-import { origin } from '../../../lib/position.js';
+import type {
+  LogEntry,
+  LogPosition,
+  StateMachineAction,
+  StateMachineInput,
+  Term,
+} from '../../../lib/index.js';
+import { clusterOf, entriesOf, lastPosition, origin } from '../../../lib/index.js';
 import { check, checkEqual } from './check.js';
 
 /**

@@ -6,12 +6,9 @@
  *       return { open: () => myStore(folder), remove: () => rm(folder, { recursive: true }) };
  *     });
  */
-import { clusterOf } from '../../../lib/cluster-config.js';
-import { recoveredOf, triedAfterOf } from '../../../lib/config.js';
-import type { LogEntry } from '../../../lib/entries.js';
-import { emptyEntries, entriesOf } from '../../../lib/entries.js';
-import type { LogPosition } from '../../../lib/position.js';
-import { origin } from '../../../lib/position.js';
+import { clusterOf, emptyEntries, entriesOf, origin } from '../../../lib/index.js';
+import { recoveredOf, triedAfterOf } from '../../../lib/internal.js';
+import type { LogEntry, LogPosition } from '../../../lib/index.js';
 import { check, checkEqual } from './check.js';
 import type { Bytes, Write } from './storage-model.js';
 import { recoveredContent, nothing, applyWrite } from './storage-model.js';

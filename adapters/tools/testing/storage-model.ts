@@ -1,12 +1,22 @@
 /** A simple model of what a store must recover, and random writes to test it with. */
-import type { HardState, StorageAction } from '../../../lib/action.js';
-import { clusterOf, toJointConsensus } from '../../../lib/cluster-config.js';
-import type { Recovered } from '../../../lib/config.js';
-import type { LogEntry, PositionedEntry } from '../../../lib/entries.js';
-import { emptyEntries, entriesOf, positionedEntries } from '../../../lib/entries.js';
-import type { LogPosition } from '../../../lib/position.js';
-import { origin, samePosition } from '../../../lib/position.js';
-import type { Snapshot } from '../../../lib/snapshot.js';
+import type {
+  HardState,
+  LogEntry,
+  LogPosition,
+  PositionedEntry,
+  Recovered,
+  Snapshot,
+  StorageAction,
+} from '../../../lib/index.js';
+import {
+  clusterOf,
+  emptyEntries,
+  entriesOf,
+  origin,
+  positionedEntries,
+  toJointConsensus,
+} from '../../../lib/index.js';
+import { samePosition } from '../../../lib/internal.js';
 import { Random as SeededRandom } from './simulation/faults.js';
 
 export type Bytes = Uint8Array;

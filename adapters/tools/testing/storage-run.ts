@@ -1,8 +1,8 @@
 /** Drives a store in tests, from its opening to its close or crash. */
 import { Subject } from 'rxjs';
-import type { StorageAction } from '../../../lib/action.js';
-import { recoveredOf } from '../../../lib/config.js';
-import type { Store } from '../../storage/store.js';
+import type { StorageAction } from '../../../lib/index.js';
+import { recoveredOf } from '../../../lib/internal.js';
+import type { Store } from '../../storage/index.js';
 import { check, checkEqual } from './check.js';
 import type { Bytes, StoreContent, Write } from './storage-model.js';
 import { between, randomOf, recoveredContent, randomWrite, applyWrite } from './storage-model.js';

@@ -13,15 +13,10 @@ import {
   switchMap,
   timeout,
 } from 'rxjs';
-import type { Calls } from '../../data/app/client/api.js';
-import type { AppState } from '../../data/app/data/app-state.js';
-import { Reader } from '../../data/app/data/reader.js';
-import { cancelCall } from '../../data/app/wire/frames.js';
-import { queueOf } from '../../data/app/leader/background/timer-queue.js';
-import { nextDue } from '../../data/app/leader/background/timers.js';
-import { runningTestScheduler } from '../../clock/diagram-end.js';
-import { turnScheduler, wallClockOf } from '../../clock/turn-scheduler.js';
-import { observablePromise } from '../../clock/virtual-time.js';
+import type { AppState, Calls } from '../../data/app/internal.js';
+import { cancelCall, nextDue, queueOf, Reader } from '../../data/app/internal.js';
+import { observablePromise, runningTestScheduler, wallClockOf } from '../../clock/internal.js';
+import { turnScheduler } from '../../clock/index.js';
 
 /** A node on the side of the majority. */
 interface Witness {

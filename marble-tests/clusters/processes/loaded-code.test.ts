@@ -53,3 +53,18 @@ it('rxraft get loads no code of a node, and no installed package', async () => {
   expect(ofNode.filter((source) => !existsSync(join(root, source)))).toEqual([]);
   expect(ofNode.filter((source) => sources.includes(source))).toEqual([]);
 });
+
+it('other commands load the core, server, disk store and simulator only on demand', async () => {
+  const env = { NODE_V8_COVERAGE: temporaryFolder() };
+  await new Run(['export', '--help'], { env }).ended;
+  const sources = filesOf(env.NODE_V8_COVERAGE).flatMap(sourcesOf);
+  expect(sources).toContain('adapters/tools/cli/program.ts');
+  const onDemand = [
+    'lib/node.ts',
+    'adapters/node/server/host.ts',
+    'adapters/storage/disk/disk-store.ts',
+    'adapters/tools/testing/simulation/simulate.ts',
+  ];
+  expect(onDemand.filter((source) => !existsSync(join(root, source)))).toEqual([]);
+  expect(onDemand.filter((source) => sources.includes(source))).toEqual([]);
+});

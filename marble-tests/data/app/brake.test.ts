@@ -3,7 +3,7 @@ import { EMPTY } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { cron, Refused } from '../../../adapters/data/app/index.js';
-import type { Identity } from '../../../adapters/node/server/internal.js';
+import type { Identity } from '../../../adapters/node/rpc/identity.js';
 import type { AppClusterOptions } from '../../../adapters/tools/testing/index.js';
 import { app, command, task } from './journal.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';

@@ -6,7 +6,11 @@ import { expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import type { DashboardFrame, Sheet } from '../../../adapters/node/server/dashboard/protocol.js';
 import { dashboardProtocol } from '../../../adapters/node/server/dashboard/protocol.js';
-import type { AppRequest, BrowseRequest, PageAnswer } from '../../../adapters/node/server/internal.js';
+import type {
+  AppRequest,
+  BrowseRequest,
+  PageAnswer,
+} from '../../../adapters/node/server/internal.js';
 import type { DeskNode } from './desk.js';
 import { startDesks, ticket, tickets } from './desk.js';
 import { newFolder, patiently } from './served.js';

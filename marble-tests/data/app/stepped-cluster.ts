@@ -4,7 +4,7 @@ import { onTestFinished } from 'vitest';
 import type { Audit } from '../../../adapters/data/app/admin/admin.js';
 import { Admin } from '../../../adapters/data/app/admin/admin.js';
 import type { Sessions } from '../../../adapters/data/app/live/sessions.js';
-import type { Identity } from '../../../adapters/node/server/internal.js';
+import type { Identity } from '../../../adapters/node/rpc/identity.js';
 import type { ServerFrame } from '../../../adapters/data/app/wire/frames.js';
 import type {
   App,

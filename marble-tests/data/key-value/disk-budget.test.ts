@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { followDisk } from '../../../adapters/data/key-value/server/disk-budget.js';
 import { keyValueNode } from '../../../adapters/data/key-value/embedded.js';
 import { replica } from '../../../adapters/node/reducer/replica.js';
-import { budgetNotice } from '../../../adapters/node/replica/internal.js';
+import { budgetNotice } from '../../../adapters/state-machine/memory/budget.js';
 
 let folder: string;
 beforeEach(() => void (folder = mkdtempSync(join(tmpdir(), 'budget-'))));

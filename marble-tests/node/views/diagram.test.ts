@@ -2,7 +2,11 @@
 import { describe, expect, it } from 'vitest';
 import { lab } from '../../../adapters/tools/lab/lab.js';
 import type { Transmission } from '../../../adapters/node/views/history.js';
-import { groupMessages, leaderLabel, messagesText } from '../../../adapters/node/views/templates/marbles.js';
+import {
+  groupMessages,
+  leaderLabel,
+  messagesText,
+} from '../../../adapters/node/views/templates/marbles.js';
 import { Player } from '../../../adapters/node/views/player.js';
 import { layersOf } from '../../../adapters/node/views/templates/symbols.js';
 

@@ -3,11 +3,11 @@
  * line and the dashboard both use it. Records are texts: see `record-text.ts`.
  */
 import { firstValueFrom, throwError, timeout } from 'rxjs';
-import { toText } from '../../../codec/text.js';
+import { toText } from '../../../codec/internal.js';
 import { errorMessage } from '../../../errors.js';
 import type { ReadOptions } from '../../../node/replica/internal.js';
-import type { Identity } from '../../../node/server/internal.js';
-import { includesRole } from '../../../node/server/internal.js';
+import type { Identity } from '../../../node/rpc/internal.js';
+import { includes as includesRole } from '../../../node/server/internal.js';
 import type { Range } from '../../store/internal.js';
 import { maxValueBytes, withPrefix } from '../../store/internal.js';
 import { NotLoaded } from '../data/app-state.js';

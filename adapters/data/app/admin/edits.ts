@@ -1,8 +1,7 @@
 /** Runs the writes of an operator on the leader, as one call among the commands. */
 import type { SchedulerLike } from 'rxjs';
-import { TimeSlice } from '../../store/slices.js';
+import { keyOf, revisionOf, TimeSlice } from '../../store/internal.js';
 import type { StoredRecord } from '../../store/internal.js';
-import { keyOf, revisionOf } from '../../store/internal.js';
 import { nextFiring } from '../model/calendar.js';
 import { decodeRecord } from '../data/app-state.js';
 import { Table } from '../data/database.js';

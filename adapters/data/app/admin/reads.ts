@@ -1,9 +1,5 @@
 /** Reads records for an operator, as this node has them, whether they fit their schema or not. */
 import type { SchedulerLike } from 'rxjs';
-import { TimeSlice } from '../../store/slices.js';
-import { readableRanges } from '../../key-value/internal.js';
-import type { Identity } from '../../../node/server/internal.js';
-import type { Range, StoredRecord } from '../../store/internal.js';
 import {
   allKeys,
   FrozenRange,
@@ -11,8 +7,12 @@ import {
   keyAfter,
   keyOf,
   revisionOf,
+  TimeSlice,
   withPrefix,
 } from '../../store/internal.js';
+import { readableRanges } from '../../key-value/server/internal.js';
+import type { Identity } from '../../../node/rpc/internal.js';
+import type { Range, StoredRecord } from '../../store/internal.js';
 import type { AppState } from '../data/app-state.js';
 import { decodeRecord } from '../data/app-state.js';
 import type { MigrationProgress } from '../data/indexes.js';

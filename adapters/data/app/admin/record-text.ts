@@ -2,8 +2,7 @@
  * Records as JSON, without loss. A value that JSON lacks is an object with one field, such as
  * `{"$date":"2030-01-31T08:00:00.000Z"}`. An object that looks like that gets one more `$`.
  */
-import { stripControlCharsInLines } from '../../../codec/text.js';
-import { validateValue } from '../../../codec/values.js';
+import { stripControlCharsInLines, validateValue } from '../../../codec/internal.js';
 import { errorMessage } from '../../../errors.js';
 import { maxValueBytes } from '../../store/internal.js';
 import type { Fields } from '../data/rows.js';

@@ -3,8 +3,7 @@
  * task or cron can run. A record that fails leaves the copy, and the migration goes on.
  */
 import { asyncScheduler } from 'rxjs';
-import { TimeSlice } from '../../store/slices.js';
-import { keyAfter, keyOf, withPrefix } from '../../store/internal.js';
+import { keyAfter, keyOf, TimeSlice, withPrefix } from '../../store/internal.js';
 import { recordText } from './record-text.js';
 import type { AppState } from '../data/app-state.js';
 import { decodeRecord } from '../data/app-state.js';

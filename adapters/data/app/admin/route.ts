@@ -2,7 +2,8 @@
 import * as v from 'valibot';
 import { errorMessage } from '../../../errors.js';
 import { maxJsonBytes, parseJson } from '../../key-value/internal.js';
-import type { Identity, Reply, Route, ServerEvent } from '../../../node/server/internal.js';
+import type { Identity } from '../../../node/rpc/internal.js';
+import type { Reply, Route, ServerEvent } from '../../../node/server/internal.js';
 import { jsonReply } from '../../../node/server/internal.js';
 import { timersTable } from '../data/layout.js';
 import { AppError, codes } from '../wire/errors.js';

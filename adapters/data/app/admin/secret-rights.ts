@@ -1,9 +1,10 @@
 /** Secret keys on the node's port: they need the role `admin`, and the audit log hides them. */
 import { createHash } from 'node:crypto';
-import { DecodeError } from '../../../codec/values.js';
+import { DecodeError } from '../../../codec/index.js';
 import { auditLabelsWith, rangesOfRequest } from '../../key-value/internal.js';
-import type { HostOptions, Identity } from '../../../node/server/internal.js';
-import { includesRole } from '../../../node/server/internal.js';
+import type { HostOptions } from '../../../node/server/internal.js';
+import type { Identity } from '../../../node/rpc/internal.js';
+import { includes as includesRole } from '../../../node/server/internal.js';
 import type { Key, Range } from '../../store/internal.js';
 import { allKeys, onlyKey, toBytes } from '../../store/internal.js';
 import type { Secrets } from '../data/secrets.js';

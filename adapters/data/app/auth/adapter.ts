@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import type { BetterAuthOptions } from 'better-auth';
 import type { CustomAdapter, DBAdapter, Where } from 'better-auth/adapters';
 import { createAdapterFactory } from 'better-auth/adapters';
-import { ConfigError } from '../../../../lib/config.js';
+import { ConfigError } from '../../../../lib/index.js';
 import { parseInput } from '../model/schema.js';
 import type { Condition } from './filter.js';
 import type { Fields, Models, Row } from './models.js';

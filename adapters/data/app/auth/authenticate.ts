@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import type { AuthContext } from 'better-auth';
 import { isAPIError } from 'better-auth/api';
 import { fromNodeHeaders } from 'better-auth/node';
-import { ConfigError } from '../../../../lib/config.js';
+import { ConfigError } from '../../../../lib/index.js';
 import { shared } from '../../../shared.js';
 import type { LoginRun } from '../live/login-run.js';
 import { currentRun } from '../live/login-run.js';

@@ -1,5 +1,5 @@
 /** The `where` of Better Auth: what it matches, and which index serves it. */
-import { isDate } from '../../../codec/realms.js';
+import { isDate } from '../../../codec/internal.js';
 import * as v from 'valibot';
 import { keyOfValue, missingValue } from '../data/layout.js';
 import { isEqual } from '../wire/patch.js';

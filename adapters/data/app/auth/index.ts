@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Auth, BetterAuthOptions } from 'better-auth';
 import type { DBAdapter } from 'better-auth/adapters';
-import { ConfigError } from '../../../../lib/config.js';
+import { ConfigError } from '../../../../lib/index.js';
 import { targetOf } from '../client/api.js';
 import type { App } from '../model/define.js';
 import { adapterOf } from './adapter.js';
@@ -21,7 +21,7 @@ import type { LoginNode } from './runner.js';
 import { Runner } from './runner.js';
 import type { LoginModel, LoginRecord, LoginTables } from './table-types.js';
 
-export { ConfigError } from '../../../../lib/config.js';
+export { ConfigError } from '../../../../lib/index.js';
 export type { CustomSessionSource, SessionSource } from './authenticate.js';
 export type { LoginNode } from './runner.js';
 export type { LoginModel, LoginRecord, LoginTables } from './table-types.js';

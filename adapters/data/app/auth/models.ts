@@ -4,7 +4,7 @@ import type { BetterAuthOptions } from 'better-auth';
 import type { DBFieldAttribute } from 'better-auth/db';
 import { getAuthTables } from 'better-auth/db';
 import * as v from 'valibot';
-import { ConfigError } from '../../../../lib/config.js';
+import { ConfigError } from '../../../../lib/index.js';
 import { ofLibrary } from '../data/layout.js';
 import { copyOf } from '../data/rows.js';
 import { isEqual } from '../wire/patch.js';

@@ -1,6 +1,6 @@
 /** Commands and queries as typed functions. */
 import type { Observable } from 'rxjs';
-import { stackSafe } from '../../../clock/stack-safe.js';
+import { stackSafe } from '../../../clock/internal.js';
 import type { App, Kind, Procedure, Procedures } from '../model/define.js';
 import type { AsJson } from '../model/schema.js';
 import type { PageRequest } from '../wire/page.js';

@@ -1,7 +1,7 @@
 /** The commands and queries of a page, across its connections. */
 import type { SchedulerLike } from 'rxjs';
 import { BehaviorSubject, Observable } from 'rxjs';
-import { promiseOf } from '../../../clock/virtual-time.js';
+import { promiseOf } from '../../../clock/internal.js';
 import type { App } from '../model/define.js';
 import { AppError, codes } from '../wire/errors.js';
 import type { Pong, ServerFrame } from '../wire/frames.js';

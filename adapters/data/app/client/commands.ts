@@ -4,7 +4,7 @@
  * cancellation in its place, so that it can't be applied after a later one.
  */
 import { Subscription } from 'rxjs';
-import type { Receiver } from '../../../clock/virtual-time.js';
+import type { Receiver } from '../../../clock/internal.js';
 import { AppError, codes, errorOf } from '../wire/errors.js';
 import type { Lane, Pong, ServerFrame } from '../wire/frames.js';
 import { cancelCall, Lanes } from '../wire/frames.js';

@@ -1,6 +1,6 @@
 /** Connects a page to its app. */
 import { BehaviorSubject, defer, EMPTY, noop } from 'rxjs';
-import { currentScheduler } from '../../../clock/turn-scheduler.js';
+import { currentScheduler } from '../../../clock/internal.js';
 import type { App } from '../model/define.js';
 import type { PageCalls } from './api.js';
 import type { AppClient } from './client.js';

@@ -1,7 +1,7 @@
 /** Keeps a client connected to one of the nodes, and leaves a node that is silent. */
 import type { SchedulerLike } from 'rxjs';
 import { Subscription } from 'rxjs';
-import { ticks } from '../../../clock/ticks.js';
+import { ticks } from '../../../clock/internal.js';
 import type { AliveFrame, ServerFrame } from '../wire/frames.js';
 import { closeCodes, randomId } from '../wire/frames.js';
 import { parseJson } from '../wire/json.js';

@@ -1,7 +1,7 @@
 /** The input of a call is what it was at the call, although the page uses it again later. */
 import type { Observable } from 'rxjs';
 import { defer, tap, throwError } from 'rxjs';
-import { stackSafe } from '../../../clock/stack-safe.js';
+import { stackSafe } from '../../../clock/internal.js';
 import { changedArguments } from '../../../errors.js';
 import { AppError } from '../wire/errors.js';
 import { textOf } from './frame-text.js';

@@ -1,7 +1,7 @@
 /** A live list that loads page by page. */
 import type { Subscriber } from 'rxjs';
 import { map, noop, Observable, ReplaySubject, share, Subscription, throwError } from 'rxjs';
-import { stackSafe } from '../../../clock/stack-safe.js';
+import { stackSafe } from '../../../clock/internal.js';
 import { AppError, codes, Refused } from '../wire/errors.js';
 import { isPageSize, pageSizes } from '../wire/frames.js';
 import type { Page, PageRequest } from '../wire/page.js';

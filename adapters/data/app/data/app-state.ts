@@ -6,7 +6,8 @@
  */
 import type { Observable, SchedulerLike } from 'rxjs';
 import { EMPTY, subscribeOn, switchMap } from 'rxjs';
-import type { Key, OpenPageFile, Records, Store, StoredRecord } from '../../store/internal.js';
+import type { Key, Records, Store, StoredRecord } from '../../store/internal.js';
+import type { OpenPageFile } from '../../../storage/internal.js';
 import { createStore, valueOf } from '../../store/internal.js';
 import type { App } from '../model/define.js';
 import { AppError, codes } from '../wire/errors.js';

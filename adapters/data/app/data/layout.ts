@@ -2,9 +2,9 @@
  * Where an app has its data in the store. A record is MessagePack at `TABLE/KEY`. The keys of
  * rxraft begin with `$`. Each node derives the entries of indexes: `#NUMBER/`, values, and the key.
  */
-import { isDate } from '../../../codec/realms.js';
-import { ConfigError } from '../../../../lib/config.js';
-import { textCodec } from '../../../codec/values.js';
+import { isDate } from '../../../codec/internal.js';
+import { ConfigError } from '../../../../lib/index.js';
+import { textCodec } from '../../../codec/index.js';
 import { errorMessage } from '../../../errors.js';
 import type { Key } from '../../store/internal.js';
 import { numberBytes, numberKey, toBytes, toKey } from '../../store/internal.js';

@@ -1,7 +1,7 @@
 /** The `read` of a node. */
 import { filter, merge, observeOn, take, timer } from 'rxjs';
-import type { Receiver } from '../../../clock/virtual-time.js';
-import { promiseOf } from '../../../clock/virtual-time.js';
+import type { Receiver } from '../../../clock/internal.js';
+import { promiseOf } from '../../../clock/internal.js';
 import { NotLeader } from '../../../errors.js';
 import type { ReadOptions, ReplicaNode } from '../../../node/replica/internal.js';
 import { AppError, codes } from '../wire/errors.js';

@@ -1,5 +1,5 @@
 /** Records as the code of an app gets them. */
-import { isRecord } from '../../../codec/realms.js';
+import { isRecord } from '../../../codec/internal.js';
 import type { StoredRecord } from '../../store/internal.js';
 import { plainValues } from '../model/users.js';
 import type { TableLayout } from './layout.js';

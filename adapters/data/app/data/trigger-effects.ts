@@ -1,5 +1,5 @@
 /** Counts and describes what triggers have done in an import or a migration. */
-import { counted } from '../../../codec/text.js';
+import { counted } from '../../../codec/internal.js';
 
 /** The first two are about a table, and the others about a command or task. */
 export type EffectKind =

@@ -16,10 +16,16 @@ import {
   scan,
   tap,
 } from 'rxjs';
-import { TimeSlice } from '../../store/slices.js';
+import {
+  intersect,
+  keyAfter,
+  keyOf,
+  revisionOf,
+  TimeSlice,
+  withPrefix,
+} from '../../store/internal.js';
 import type { NodeView } from '../../../node/replica/internal.js';
 import type { Key } from '../../store/internal.js';
-import { intersect, keyAfter, keyOf, revisionOf, withPrefix } from '../../store/internal.js';
 import { decodeRecord } from '../data/app-state.js';
 import { databaseOf, Table } from '../data/database.js';
 import { ownKeys, textOfKey } from '../data/layout.js';

@@ -20,8 +20,8 @@
  */
 import type { MonoTypeOperatorFunction, Observable, SchedulerLike } from 'rxjs';
 import { defer, filter, merge, retry, takeUntil, timer } from 'rxjs';
-import type { Receiver } from '../../../clock/virtual-time.js';
-import { promiseOf } from '../../../clock/virtual-time.js';
+import type { Receiver } from '../../../clock/internal.js';
+import { promiseOf } from '../../../clock/internal.js';
 import type { NodeView } from '../../../node/replica/internal.js';
 import { nodeTimes } from '../wire/time-limits.js';
 import type { Draft } from './draft.js';

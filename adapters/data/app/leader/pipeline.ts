@@ -7,11 +7,10 @@
  */
 import type { Observable } from 'rxjs';
 import { defer, finalize, ignoreElements, noop, take } from 'rxjs';
-import { Slices, TimeSlice } from '../../store/slices.js';
-import type { Receiver } from '../../../clock/virtual-time.js';
-import { promiseOf } from '../../../clock/virtual-time.js';
+import { answerOf, Slices, TimeSlice } from '../../store/internal.js';
+import type { Receiver } from '../../../clock/internal.js';
+import { promiseOf } from '../../../clock/internal.js';
 import { CommandTooLarge, NotLeader, OutcomeUnknown } from '../../../errors.js';
-import { answerOf } from '../../store/internal.js';
 import type { RanTooLong } from '../run/run-limit.js';
 import type { Runtime } from '../run/runtime.js';
 import { runTimes } from '../wire/time-limits.js';

@@ -21,10 +21,10 @@ import {
   timer,
 } from 'rxjs';
 import { WebSocketServer } from 'ws';
-import { ConfigError } from '../../../../lib/config.js';
-import { claimPath, reject } from '../../../network/websocket/upgrade.js';
+import { ConfigError } from '../../../../lib/index.js';
+import { claimPath, reject } from '../../../network/websocket/internal.js';
 import { validateAllowedOrigin } from '../../../node/server/internal.js';
-import { toJson } from '../../../codec/text.js';
+import { toJson } from '../../../codec/internal.js';
 import { closeCodes } from '../wire/frames.js';
 import type { LoginEvent } from './live-login.js';
 import { liveLogin, runPacer } from './live-login.js';

@@ -14,7 +14,7 @@ import {
   observeOn,
   takeUntil,
 } from 'rxjs';
-import { stackSafe } from '../../../clock/stack-safe.js';
+import { stackSafe } from '../../../clock/internal.js';
 import { errorMessage } from '../../../errors.js';
 import { revisionAt, valueOf } from '../../store/internal.js';
 import { textOfKey } from '../data/layout.js';

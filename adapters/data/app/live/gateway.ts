@@ -12,10 +12,11 @@ import {
   timeout,
   timer,
 } from 'rxjs';
-import { promiseOf } from '../../../clock/virtual-time.js';
+import { promiseOf } from '../../../clock/internal.js';
 import { Overloaded } from '../../../errors.js';
-import type { Failure, NodeAnswer, ReplicaNode } from '../../../node/replica/internal.js';
-import { ownProgram } from '../../../node/replica/internal.js';
+import type { Failure } from '../../../node/rpc/internal.js';
+import type { NodeAnswer, ReplicaNode } from '../../../node/replica/internal.js';
+import { ownProgram } from '../../../node/rpc/internal.js';
 import { revisionAt, toKey } from '../../store/internal.js';
 import { AppError, codes } from '../wire/errors.js';
 import type { CommandFrame } from '../wire/frames.js';

@@ -29,7 +29,7 @@ import {
   tap,
   timer,
 } from 'rxjs';
-import { ConfigError } from '../../../../lib/config.js';
+import { ConfigError } from '../../../../lib/index.js';
 import { toKey } from '../../store/internal.js';
 import { closeCodes } from '../wire/frames.js';
 import { loginTimes } from '../wire/time-limits.js';

@@ -1,6 +1,6 @@
 /** The commands and queries of a caller in the node's own process. */
 import { defer, map, noop, Observable, Subject } from 'rxjs';
-import { observablePromise } from '../../../clock/virtual-time.js';
+import { observablePromise } from '../../../clock/internal.js';
 import { errorMessage } from '../../../errors.js';
 import { validateRequestId } from '../../../node/replica/internal.js';
 import type { Calls } from '../client/api.js';

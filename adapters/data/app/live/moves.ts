@@ -2,7 +2,7 @@
  * Decides when a page whose query waits for a table tries another node. In a rolling deploy, only
  * the nodes with one of the two programs can use that table.
  */
-import { uniqueNodes } from '../../../../lib/cluster-config.js';
+import { uniqueNodes } from '../../../../lib/index.js';
 import type { ReplicaNode } from '../../../node/replica/internal.js';
 import type { AppState } from '../data/app-state.js';
 import type { TableLayout } from '../data/layout.js';

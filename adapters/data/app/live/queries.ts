@@ -4,8 +4,8 @@
  */
 import type { SchedulerLike } from 'rxjs';
 import { Observable, Subject, Subscription } from 'rxjs';
-import type { TimeSlice } from '../../store/slices.js';
-import { sliceMs, Slices } from '../../store/slices.js';
+import type { TimeSlice } from '../../store/internal.js';
+import { sliceMs, Slices } from '../../store/internal.js';
 import { isBookkeeping, ownKeys } from '../data/layout.js';
 import { removesMark } from '../data/chain.js';
 import { AppError, codes } from '../wire/errors.js';

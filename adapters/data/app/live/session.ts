@@ -3,7 +3,7 @@
  * queries at one revision, and then has the results of the commands up to that revision.
  */
 import type { SchedulerLike, Subscription } from 'rxjs';
-import { textCodec } from '../../../codec/values.js';
+import { textCodec } from '../../../codec/index.js';
 import type { ReplicaNode } from '../../../node/replica/internal.js';
 import { digestOf } from '../../../node/replica/internal.js';
 import type { Answer } from '../wire/answer.js';
@@ -20,7 +20,7 @@ import type {
 import { closeCodes } from '../wire/frames.js';
 import type { CallOutcome } from '../leader/commands/calls.js';
 import type { Runtime } from '../run/runtime.js';
-import type { Slices } from '../../store/slices.js';
+import type { Slices } from '../../store/internal.js';
 import { pageTimes } from '../wire/time-limits.js';
 import type { Caller } from '../model/users.js';
 import { limitError } from '../model/users.js';

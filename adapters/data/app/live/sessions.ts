@@ -17,13 +17,12 @@
  */
 import type { Observable, SchedulerLike } from 'rxjs';
 import { AsyncSubject, filter, first, interval, merge, share, Subject, takeUntil, tap } from 'rxjs';
-import { textCodec } from '../../../codec/values.js';
+import { textCodec } from '../../../codec/index.js';
 import type { ReplicaNode } from '../../../node/replica/internal.js';
-import { changesUnder } from '../../store/internal.js';
+import { changesUnder, Slices } from '../../store/internal.js';
 import { ownKeys } from '../data/layout.js';
 import { closeCodes } from '../wire/frames.js';
 import type { Runtime } from '../run/runtime.js';
-import { Slices } from '../../store/slices.js';
 import { pageTimes } from '../wire/time-limits.js';
 import type { Caller } from '../model/users.js';
 import { limitError, userKeyOf } from '../model/users.js';

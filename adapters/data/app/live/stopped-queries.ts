@@ -4,7 +4,7 @@
  */
 import type { Observable, SchedulerLike } from 'rxjs';
 import { takeUntil, timer } from 'rxjs';
-import { maxDelayMs } from '../../../clock/turn-scheduler.js';
+import { maxDelayMs } from '../../../clock/internal.js';
 import { toKey } from '../../store/internal.js';
 import { failure } from '../wire/answer.js';
 import type { RanTooLong } from '../run/run-limit.js';

@@ -1,5 +1,5 @@
 /** Declares a cron in the definition of an app. */
-import { ConfigError } from '../../../../lib/config.js';
+import { ConfigError } from '../../../../lib/index.js';
 import { calendarOf } from './calendar.js';
 import type { Procedure } from './define.js';
 import { parse } from './schema.js';

@@ -1,6 +1,6 @@
 /** Defines an app: its users, tables, commands, queries, tasks and triggers. */
 import type { ObservableInput } from 'rxjs';
-import { ConfigError } from '../../../../lib/config.js';
+import { ConfigError } from '../../../../lib/index.js';
 import type { Code, Guarded } from './guards.js';
 import { guarded } from './guards.js';
 import { proceduresOf, requireSchema } from './procedures.js';

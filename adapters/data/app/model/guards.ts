@@ -1,5 +1,5 @@
 /** Guards run before a procedure. They may refuse it, and may add to its context. */
-import { isRecord } from '../../../codec/realms.js';
+import { isRecord } from '../../../codec/internal.js';
 import { synchronous } from './schema.js';
 
 export type Code = (context: object, input: unknown) => unknown;

@@ -1,5 +1,5 @@
 /** Declares a migration of a table, with what it may delete and what its triggers may do. */
-import { ConfigError } from '../../../../lib/config.js';
+import { ConfigError } from '../../../../lib/index.js';
 import type { Migration, TableDefinitions } from './table.js';
 
 export const triggerModes = ['all', 'writes', 'none'] as const;

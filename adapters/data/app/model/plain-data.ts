@@ -1,6 +1,5 @@
 /** Turns the instances that a server passes into plain data, and names what can't be encoded. */
-import { isDate, isRecord } from '../../../codec/realms.js';
-import { validateValue } from '../../../codec/values.js';
+import { isDate, isRecord, validateValue } from '../../../codec/internal.js';
 import type { InputIssue } from '../wire/errors.js';
 import { isPlain, tagOf } from '../wire/json.js';
 import { maxIssues } from './schema.js';

@@ -1,6 +1,6 @@
 /** Names, checks and finds the procedures of an app. */
-import { ConfigError } from '../../../../lib/config.js';
-import { maxDelayMs } from '../../../clock/turn-scheduler.js';
+import { ConfigError } from '../../../../lib/index.js';
+import { maxDelayMs } from '../../../clock/internal.js';
 import type { App, Group, Procedure, Procedures } from './define.js';
 import { partsOf } from './guards.js';
 import { asyncError, isSchema } from './schema.js';

@@ -1,6 +1,6 @@
 /** Checks values with any Standard Schema, and turns results into JSON. */
 import type { StandardSchemaV1 } from '@standard-schema/spec';
-import { isPromise } from '../../../codec/realms.js';
+import { isPromise } from '../../../codec/internal.js';
 import { errorMessage } from '../../../errors.js';
 import type { InputIssue } from '../wire/errors.js';
 import { AppError, codes, maxDetailLength } from '../wire/errors.js';

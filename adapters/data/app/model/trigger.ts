@@ -1,5 +1,5 @@
 /** The types of `trigger`, and the check of its arguments. */
-import { ConfigError } from '../../../../lib/config.js';
+import { ConfigError } from '../../../../lib/index.js';
 import type { CommandContext, Procedure, Procedures } from './define.js';
 import type { RowOf, TableDefinitions } from './table.js';
 

@@ -1,10 +1,9 @@
 /** Who calls, and what one user may take of a node. */
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex } from '@noble/hashes/utils.js';
-import { ConfigError } from '../../../../lib/config.js';
-import { valueCodec } from '../../../codec/values.js';
-import { freeze } from '../../../codec/freeze.js';
-import { isRecord } from '../../../codec/realms.js';
+import { ConfigError } from '../../../../lib/index.js';
+import { valueCodec } from '../../../codec/index.js';
+import { freeze, isRecord } from '../../../codec/internal.js';
 import type { App, Kind, Procedure } from './define.js';
 import { procedureOf } from './procedures.js';
 import { AppError, codes } from '../wire/errors.js';

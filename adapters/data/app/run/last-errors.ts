@@ -1,5 +1,5 @@
 /** Keeps the last error texts of one piece of code, in memory. They may have users' data. */
-import { stripControlCharsInLines } from '../../../codec/text.js';
+import { stripControlCharsInLines } from '../../../codec/internal.js';
 import { errorMessage } from '../../../errors.js';
 import type { ErrorText } from '../../../node/replica/internal.js';
 import type { ErrorFields } from '../wire/errors.js';

@@ -3,9 +3,8 @@
  * any exception. Only code that still runs a little later is stopped by force.
  */
 import type { TimestampProvider } from 'rxjs';
-import { ConfigError } from '../../../../lib/config.js';
-import { captureContext } from '../../../clock/start-context.js';
-import { maxDelayMs } from '../../../clock/turn-scheduler.js';
+import { ConfigError } from '../../../../lib/index.js';
+import { captureContext, maxDelayMs } from '../../../clock/internal.js';
 import type { Reader } from '../data/reader.js';
 import { AppError, codes } from '../wire/errors.js';
 import { patienceTimes, runTimes } from '../wire/time-limits.js';

@@ -1,8 +1,8 @@
 /** What the parts of an app share on one node. */
 import { Subject } from 'rxjs';
-import type { AtTheCall } from '../../../node/replica/internal.js';
-import { atTheCall } from '../../../node/replica/internal.js';
-import type { OpenPageFile } from '../../store/internal.js';
+import type { AtTheCall } from '../../../state-machine/internal.js';
+import { atTheCall } from '../../../state-machine/internal.js';
+import type { OpenPageFile } from '../../../storage/internal.js';
 import { AppState } from '../data/app-state.js';
 import type { App } from '../model/define.js';
 import { AppError, codes, isUnavailable } from '../wire/errors.js';
@@ -16,8 +16,8 @@ import type { Failure, OnError } from './error-context.js';
 import { contextOf } from './error-context.js';
 import type { UserLimits } from '../model/users.js';
 import { userLimitsOf } from '../model/users.js';
-import { ConfigError } from '../../../../lib/config.js';
-import { stripControlChars } from '../../../codec/text.js';
+import { ConfigError } from '../../../../lib/index.js';
+import { stripControlChars } from '../../../codec/internal.js';
 
 export interface RuntimeOptions {
   /**

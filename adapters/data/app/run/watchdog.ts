@@ -1,7 +1,7 @@
 /** Stops code of the app that does not return. */
 import { createContext, Script } from 'node:vm';
 import { clearSource } from 'msgpackr';
-import { ConfigError } from '../../../../lib/config.js';
+import { ConfigError } from '../../../../lib/index.js';
 import type { Watchdog } from './run-limit.js';
 
 /**

@@ -1,5 +1,5 @@
 /** What a command or query has come to, and its text in a frame. */
-import { DecodeError } from '../../../codec/values.js';
+import { DecodeError } from '../../../codec/index.js';
 import type { AppError, ErrorFields } from './errors.js';
 import { parseJson, writeJson } from './json.js';
 

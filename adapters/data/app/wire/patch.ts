@@ -5,7 +5,7 @@
  *
  * RFC 6902 would not keep the order of fields, and would need more code on the page.
  */
-import { isRecord } from '../../../codec/realms.js';
+import { isRecord } from '../../../codec/internal.js';
 
 export type Patch = readonly Piece[];
 

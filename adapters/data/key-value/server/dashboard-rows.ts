@@ -1,8 +1,7 @@
 /** The list of keys in the dashboard. */
 import { isUtf8 } from 'node:buffer';
-import type { Identity } from '../../../node/rpc/identity.js';
-import type { DataTable } from '../../../node/server/dashboard/protocol.js';
-import type { PageAnswer } from '../../../node/server/dashboard/requests.js';
+import type { Identity } from '../../../node/rpc/internal.js';
+import type { DataTable, PageAnswer } from '../../../node/server/internal.js';
 import type { Operation, Range, StoredEntry } from '../../store/internal.js';
 import { intersect, toKey, withPrefix } from '../../store/internal.js';
 import type { Answer, Request } from '../protocol.js';

@@ -1,8 +1,8 @@
 /** Answers the dashboard's requests about keys. */
-import { textCodec } from '../../../codec/values.js';
+import { textCodec } from '../../../codec/index.js';
 import { NotApplied } from '../../../errors.js';
-import type { Identity } from '../../../node/rpc/identity.js';
-import type { PageAnswer, PageRequest } from '../../../node/server/dashboard/requests.js';
+import type { Identity } from '../../../node/rpc/internal.js';
+import type { PageAnswer, PageRequest } from '../../../node/server/internal.js';
 import { formatBytes, listKeys } from './dashboard-rows.js';
 import { bytesOf } from '../input.js';
 import type { Answer, Request } from '../protocol.js';

@@ -1,6 +1,6 @@
 /** The default limit of a store on disk, which follows the space that its node can use. */
-import type { DiskSpace } from '../../../node/server/monitoring/disk-space.js';
-import { ownBytes } from '../../../storage/disk/folder.js';
+import type { DiskSpace } from '../../../node/server/internal.js';
+import { ownBytes } from '../../../storage/disk/internal.js';
 
 /** The file takes up to twice the data. Two snapshots, old pages and the log take the rest. */
 const spacePerByte = 6;

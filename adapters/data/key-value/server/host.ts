@@ -1,18 +1,21 @@
 /** The store on a node with a disk and a port. */
 import { readdir } from 'node:fs/promises';
 import { getHeapStatistics } from 'node:v8';
-import { ConfigError } from '../../../../lib/config.js';
+import { ConfigError } from '../../../../lib/index.js';
 import { Archiver } from '../../archive/archiver.js';
 import { archiveSettings } from '../../archive/options.js';
-import type { Machine } from '../../../node/replica/machine.js';
-import type { Identity } from '../../../node/rpc/identity.js';
-import { HostedNode } from '../../../node/server/host.js';
-import type { Route } from '../../../node/server/http.js';
-import { diskSpaceOf } from '../../../node/server/monitoring/disk-space.js';
-import type { HostOptions, RequestHandler, RouteHost } from '../../../node/server/options.js';
-import { isRecordsFile, removeRecordsFile } from '../../../storage/disk/records-file.js';
-import { sqliteFile } from '../../../storage/disk/sqlite-file.js';
-import type { OpenPageFile, Store } from '../../store/internal.js';
+import type { Machine } from '../../../node/replica/internal.js';
+import type { Identity } from '../../../node/rpc/internal.js';
+import { diskSpaceOf, HostedNode } from '../../../node/server/internal.js';
+import type {
+  HostOptions,
+  RequestHandler,
+  Route,
+  RouteHost,
+} from '../../../node/server/internal.js';
+import { isRecordsFile, removeRecordsFile, sqliteFile } from '../../../storage/disk/internal.js';
+import type { OpenPageFile } from '../../../storage/internal.js';
+import type { Store } from '../../store/internal.js';
 import { askStore } from '../ask.js';
 import { answerPage } from './dashboard.js';
 import { followDisk } from './disk-budget.js';

@@ -1,7 +1,7 @@
 /** Keys and values in JSON, for HTTP and the command line. */
 import { isUtf8 } from 'node:buffer';
-import type { Codec } from '../../../codec/values.js';
-import { textCodec } from '../../../codec/values.js';
+import type { Codec } from '../../../codec/index.js';
+import { textCodec } from '../../../codec/index.js';
 
 /** The text, or base64 if the bytes are not UTF-8. */
 export type JsonBytes = string | { readonly base64: string };

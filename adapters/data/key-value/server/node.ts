@@ -1,11 +1,9 @@
 /** One node of the key-value store: its machine on a node with a disk and a port. */
 import type { Observable } from 'rxjs';
 import { debounceTime, distinctUntilChanged, filter, map, take, tap } from 'rxjs';
-import type { NodeId } from '../../../../lib/position.js';
+import type { NodeId } from '../../../../lib/index.js';
 import type { ArchiveOptions } from '../../archive/options.js';
-import type { HostEvent } from '../../../node/server/events.js';
-import type { HostOptions } from '../../../node/server/options.js';
-import type { SecurityOptions } from '../../../node/server/security/security.js';
+import type { HostEvent, HostOptions, SecurityOptions } from '../../../node/server/internal.js';
 import { createStore } from '../../store/internal.js';
 import type { TraceFile, TraceFileOptions } from '../../../trace/file.js';
 import { traceFile } from '../../../trace/file.js';

@@ -1,9 +1,13 @@
 /** The first page of the file: a checksum, and then pieces, each after its length. */
-import { checksumOf, crc32 } from '../../../codec/checksum.js';
-import { joinBytes } from '../../../codec/containers.js';
-import { inlineSnapshots, lengthPrefix } from '../../../codec/snapshot-store.js';
-import { textCodec } from '../../../codec/values.js';
-import { StoreError } from '../../../storage/store.js';
+import {
+  checksumOf,
+  crc32,
+  inlineSnapshots,
+  joinBytes,
+  lengthPrefix,
+} from '../../../codec/internal.js';
+import { textCodec } from '../../../codec/index.js';
+import { StoreError } from '../../../storage/index.js';
 import { readLength, writeLength } from '../commands.js';
 import type { SavedTree } from './paged-records.js';
 

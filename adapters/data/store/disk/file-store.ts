@@ -3,7 +3,7 @@ import type { Observable } from 'rxjs';
 import { Subject } from 'rxjs';
 import type { Pieces, StateFile } from '../../../node/replica/internal.js';
 import { FileFault, logFormats, Pace } from '../../../node/replica/internal.js';
-import type { OpenPageFile } from '../../../storage/page-file.js';
+import type { OpenPageFile } from '../../../storage/internal.js';
 import { Keyspace } from '../engine/keyspace.js';
 import { isUpgradedPiece, readRecords } from '../engine/snapshot-pieces.js';
 import type { StoreOptions, Trees } from '../store.js';

@@ -1,8 +1,8 @@
 /** The pages of one file: verifies and caches what it reads, and collects changes into commits. */
-import { crc32 } from '../../../codec/checksum.js';
+import { crc32 } from '../../../codec/internal.js';
 import { FileFault } from '../../../node/replica/internal.js';
-import type { PageBatch, PageFile } from '../../../storage/page-file.js';
-import { StoreError } from '../../../storage/store.js';
+import type { PageBatch, PageFile } from '../../../storage/internal.js';
+import { StoreError } from '../../../storage/index.js';
 import type { Link } from './block.js';
 import { Block } from './block.js';
 import { Views } from './views.js';

@@ -1,6 +1,6 @@
 /** The bytes of a snapshot of the store. A piece is a format of one byte, and then records. */
-import { crc32 } from '../../../codec/checksum.js';
-import { DecodeError } from '../../../codec/values.js';
+import { crc32 } from '../../../codec/internal.js';
+import { DecodeError } from '../../../codec/index.js';
 import { readLength, writeLength } from '../commands.js';
 import { FrozenRange } from '../frozen-range.js';
 import { allKeys, toKey } from '../keys.js';

@@ -5,10 +5,10 @@
  */
 import type { Observable } from 'rxjs';
 import { defer, finalize, ignoreElements, tap } from 'rxjs';
-import type { Receiver } from '../../../clock/virtual-time.js';
+import type { Receiver } from '../../../clock/internal.js';
 import { NotLeader } from '../../../errors.js';
 import type { NodeView } from '../../../node/replica/internal.js';
-import { PendingRequest } from '../../../state-machine/pending.js';
+import { PendingRequest } from '../../../state-machine/internal.js';
 import type { Store } from '../store.js';
 import { decodeCommand } from '../commands.js';
 import { toKey } from '../keys.js';

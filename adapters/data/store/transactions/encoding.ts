@@ -3,7 +3,8 @@
  * operations]: MessagePack`. The leader sets the time. Decoding throws a DecodeError, and its
  * results alias the bytes.
  */
-import { DecodeError, packTemporary, unpackList } from '../../../codec/message-pack.js';
+import { DecodeError } from '../../../codec/index.js';
+import { packTemporary, unpackList } from '../../../codec/internal.js';
 import { isCount } from '../../../node/replica/internal.js';
 import type { Key, Range } from '../keys.js';
 import { allKeys, numberBytes, readNumber, toBytes, toKey, writeNumber } from '../keys.js';

@@ -2,8 +2,8 @@
  * A transaction: checks, and then operations. Lists, counts and leases are transactions, too. One
  * that only reads is a query, and is not logged.
  */
-import type { LogIndex } from '../../../../lib/position.js';
-import { commandsPerEntry } from '../../../state-machine/options.js';
+import type { LogIndex } from '../../../../lib/index.js';
+import { commandsPerEntry } from '../../../state-machine/internal.js';
 import { maxKeyBytes, maxValueBytes } from '../commands.js';
 import type { Key, Range } from '../keys.js';
 import { onlyKey, toBytes } from '../keys.js';

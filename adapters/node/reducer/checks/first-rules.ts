@@ -2,7 +2,7 @@
  * Recognises a command that fails under a rule that the replica of release 0.1 lacked. That replica
  * froze nothing, and applied a command also if its result could not be encoded.
  */
-import { isChangeInPlace } from '../../../codec/freeze.js';
+import { isChangeInPlace } from '../../../codec/internal.js';
 import { errorMessage } from '../../../errors.js';
 import type { RequestId } from '../../replica/requests/command-log.js';
 

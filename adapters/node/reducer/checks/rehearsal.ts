@@ -3,10 +3,9 @@
  * newest one. So a new reducer can be compared with the old one before it is deployed. It holds
  * the whole log in memory.
  */
-import { ConfigError } from '../../../../lib/config.js';
-import type { PositionedEntry } from '../../../../lib/entries.js';
-import type { LogIndex } from '../../../../lib/position.js';
-import { checksumOf } from '../../../codec/checksum.js';
+import { ConfigError } from '../../../../lib/index.js';
+import type { LogIndex, PositionedEntry } from '../../../../lib/index.js';
+import { checksumOf } from '../../../codec/internal.js';
 import { errorMessage, ReducerVersionError } from '../../../errors.js';
 import type { ReplicaCodecs } from '../codecs.js';
 import { codecsOf } from '../codecs.js';
@@ -14,7 +13,7 @@ import { ReducerMachine } from '../machine.js';
 import type { LogItem } from '../../replica/requests/command-log.js';
 import { unpackBatch } from '../../replica/requests/command-log.js';
 import { ReplicatedState } from '../../replica/state/replicated-state.js';
-import type { CommandPosition } from '../../../state-machine/options.js';
+import type { CommandPosition } from '../../../state-machine/internal.js';
 import type { VersionedReducer } from '../state/versions.js';
 import type { Pieces } from '../../replica/machine.js';
 

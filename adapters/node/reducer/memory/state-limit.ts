@@ -1,8 +1,7 @@
 /** Adds the `maxStateBytes` of one replica to the limits of its process. */
-import { ConfigError } from '../../../../lib/config.js';
-import type { Heap, HeapBudget } from '../../../state-machine/memory/heap-admission.js';
-import type { Size } from '../../../state-machine/memory/state-bytes.js';
-import { StateMeter, tolerance } from '../../../state-machine/memory/state-meter.js';
+import { ConfigError } from '../../../../lib/index.js';
+import type { Heap, HeapBudget, Size } from '../../../state-machine/internal.js';
+import { StateMeter, tolerance } from '../../../state-machine/internal.js';
 
 /** If shrinking commands keep coming, a state counts as full again after this time. */
 const maxRecountMs = 3000;

@@ -1,10 +1,14 @@
 /** Adds the lower limit of another voter to the limits of a replica. */
-import type { Capacity, Limit, OtherLimit } from '../../../state-machine/memory/budget.js';
-import { smallestNode } from '../../../state-machine/memory/budget.js';
-import type { Heap, HeapBudget } from '../../../state-machine/memory/heap-admission.js';
+import type {
+  Capacity,
+  Heap,
+  HeapBudget,
+  Limit,
+  OtherLimit,
+  StateSize,
+} from '../../../state-machine/internal.js';
+import { smallestNode, StateMeter } from '../../../state-machine/internal.js';
 import { countedBytes, StateLimit } from './state-limit.js';
-import { StateMeter } from '../../../state-machine/memory/state-meter.js';
-import type { StateSize } from '../../../state-machine/memory/state-size.js';
 
 export class VoterHeap implements Heap, Capacity {
   private readonly own: Heap;

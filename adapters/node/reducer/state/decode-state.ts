@@ -1,10 +1,8 @@
 /** Decodes the state of a reducer from the pieces of a snapshot. */
-import { joinBytes } from '../../../codec/containers.js';
-import { freeze, freezeUntried } from '../../../codec/freeze.js';
-import type { PiecesOptions } from '../../../codec/pieces.js';
-import { PiecesDecoder } from '../../../codec/pieces.js';
-import type { Codec } from '../../../codec/values.js';
-import { DecodeError, valueCodec } from '../../../codec/values.js';
+import { freeze, freezeUntried, joinBytes, PiecesDecoder } from '../../../codec/internal.js';
+import type { PiecesOptions } from '../../../codec/internal.js';
+import type { Codec } from '../../../codec/index.js';
+import { DecodeError, valueCodec } from '../../../codec/index.js';
 
 type Bytes = Uint8Array;
 

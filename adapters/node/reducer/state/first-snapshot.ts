@@ -2,11 +2,9 @@
  * Reads the snapshots of the first release: `[1, state, answers]`. Only the program has the codec
  * of that state, so it stays encoded, after a marker piece, until a node loads it.
  */
-import type { Recovered } from '../../../../lib/config.js';
-import { naturalOf } from '../../../codec/entries.js';
-import { joinBytes } from '../../../codec/containers.js';
-import { DecodeError, unpackList } from '../../../codec/message-pack.js';
-import { lengthPrefix } from '../../../codec/snapshot-store.js';
+import type { Recovered } from '../../../../lib/index.js';
+import { joinBytes, lengthPrefix, naturalOf, unpackList } from '../../../codec/internal.js';
+import { DecodeError } from '../../../codec/index.js';
 import { parseRequestId } from '../../replica/requests/command-log.js';
 import { marker } from './decode-state.js';
 import { packHead } from '../../replica/state/snapshot-head.js';

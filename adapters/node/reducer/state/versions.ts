@@ -3,13 +3,12 @@
  * place, on every node, also when it is applied again after a restart. An item of the log
  * activates the next version.
  */
-import { ConfigError } from '../../../../lib/config.js';
-import { freeze, freezeState, freezeUntried } from '../../../codec/freeze.js';
+import { ConfigError } from '../../../../lib/index.js';
+import { freeze, freezeState, freezeUntried, shownPosition } from '../../../codec/internal.js';
 import { errorMessage, ReducerVersionError } from '../../../errors.js';
 import { misreadBy } from './misread.js';
-import type { CommandPosition, Reducer } from '../../../state-machine/options.js';
-import { shownPosition } from '../../../codec/shown-position.js';
-import { requireReducer } from '../../../state-machine/options.js';
+import type { CommandPosition, Reducer } from '../../../state-machine/internal.js';
+import { requireReducer } from '../../../state-machine/internal.js';
 import type { View } from './views.js';
 import { viewOf } from './views.js';
 

@@ -5,11 +5,10 @@
  * one.
  */
 import type { Observable } from 'rxjs';
-import { validateNodeId } from '../../../../lib/cluster-config.js';
-import { lastIndex, positionedEntries } from '../../../../lib/entries.js';
-import type { LogEntries } from '../../../../lib/index.js';
-import type { LogIndex, NodeId } from '../../../../lib/position.js';
-import type { NetworkEvent } from '../../../network/network.js';
+import { validateNodeId } from '../../../../lib/internal.js';
+import { lastIndex, positionedEntries } from '../../../../lib/index.js';
+import type { LogEntries, LogIndex, NodeId } from '../../../../lib/index.js';
+import type { NetworkEvent } from '../../../network/internal.js';
 import { isLoopback, isUnspecified, partsOfAddress } from '../../rpc/address.js';
 import type { MemberAddress } from '../requests/command-log.js';
 import { mayHaveAddresses, unpackBatch } from '../requests/command-log.js';

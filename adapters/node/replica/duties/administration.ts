@@ -1,8 +1,8 @@
 /** Changes the members and the leader of a cluster that an operator manages. */
 import type { Observable } from 'rxjs';
 import { filter, firstValueFrom, merge, takeUntil, timer } from 'rxjs';
-import { isMember } from '../../../../lib/cluster-config.js';
-import type { NodeId } from '../../../../lib/position.js';
+import { isMember } from '../../../../lib/index.js';
+import type { NodeId } from '../../../../lib/index.js';
 import { ChangeRefused, Refused } from '../../../errors.js';
 import type { MembershipChange, NodeAnswer, NodeRequest } from '../protocol.js';
 import type { Timing } from '../timing.js';

@@ -17,10 +17,9 @@ import {
   switchMap,
   tap,
 } from 'rxjs';
-import { toDemoted, uniqueNodes } from '../../../../lib/cluster-config.js';
-import { neverPriority } from '../../../../lib/config.js';
-import type { NodeId } from '../../../../lib/position.js';
-import { ofType } from '../../../../lib/selectors.js';
+import { ofType, toDemoted, uniqueNodes } from '../../../../lib/index.js';
+import { neverPriority } from '../../../../lib/internal.js';
+import type { NodeId } from '../../../../lib/index.js';
 import { incarnationIn, incarnationItems, incarnationNote } from '../start/incarnations.js';
 import { onEach } from './duty.js';
 import type { MembershipChanger } from './membership.js';

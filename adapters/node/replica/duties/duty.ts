@@ -1,7 +1,6 @@
 import type { MonoTypeOperatorFunction, Observable } from 'rxjs';
 import { filter, merge, takeUntil } from 'rxjs';
-import type { Action } from '../../../../lib/action.js';
-import type { Input } from '../../../../lib/input.js';
+import type { Action, Input } from '../../../../lib/index.js';
 import type { NodeView } from '../node-view.js';
 import type { Batch } from '../operators/unloading.js';
 

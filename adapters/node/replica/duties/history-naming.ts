@@ -10,11 +10,8 @@
  */
 import type { MonoTypeOperatorFunction, Observable } from 'rxjs';
 import { exhaustMap, ignoreElements, interval, map, pipe, takeUntil, takeWhile, tap } from 'rxjs';
-import type { Action } from '../../../../lib/action.js';
-import type { Recovered } from '../../../../lib/config.js';
-import { positionedEntries } from '../../../../lib/entries.js';
-import type { LogIndex, LogPosition } from '../../../../lib/position.js';
-import { origin } from '../../../../lib/position.js';
+import type { Action, LogIndex, LogPosition, Recovered } from '../../../../lib/index.js';
+import { origin, positionedEntries } from '../../../../lib/index.js';
 import { foundedHistory } from '../../rpc/history.js';
 import type { Ability } from '../formats.js';
 import { lacking } from '../formats.js';

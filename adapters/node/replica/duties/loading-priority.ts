@@ -2,10 +2,8 @@
  * Lowers the priority of a node to 0 while its state machine loads the stored log or a snapshot.
  * The leader would otherwise hand over to it, and all clients would wait.
  */
-import type { Action } from '../../../../lib/action.js';
-import type { Priority, Recovered } from '../../../../lib/config.js';
-import { lastIndex } from '../../../../lib/entries.js';
-import type { LogIndex } from '../../../../lib/position.js';
+import type { Action, LogIndex, Priority, Recovered } from '../../../../lib/index.js';
+import { lastIndex } from '../../../../lib/index.js';
 import { storedCommitIndex } from '../state/log-indexes.js';
 
 export function startPriority(priority: Priority, recovered: Recovered): Priority {

@@ -11,8 +11,7 @@ import {
   startWith,
   take,
 } from 'rxjs';
-import type { Priority, Recovered } from '../../../../lib/config.js';
-import type { LogIndex } from '../../../../lib/position.js';
+import type { LogIndex, Priority, Recovered } from '../../../../lib/index.js';
 import type { Rank } from '../machine.js';
 import type { NodeView } from '../node-view.js';
 import { onEach } from './duty.js';

@@ -24,17 +24,17 @@ import {
   tap,
   timer,
 } from 'rxjs';
-import { isMember, isVoter, sameIds, uniqueNodes } from '../../../../lib/cluster-config.js';
-import type { NodeId } from '../../../../lib/position.js';
-import { quorumValue } from '../../../../lib/quorum.js';
+import { isMember, isVoter, uniqueNodes } from '../../../../lib/index.js';
+import { quorumValue, sameIds } from '../../../../lib/internal.js';
+import type { NodeId } from '../../../../lib/index.js';
 import type { Service } from '../machine.js';
 import type { NodeStatus } from '../node-status.js';
 import type { NodeView } from '../node-view.js';
 import type { Connect } from '../peers.js';
 import { statusOf } from '../peers.js';
 import { holdWrites } from '../requests/held-writes.js';
-import type { Capacity, MemberLimit } from '../../../state-machine/memory/budget.js';
-import { lowestOf, remedyFor, sizeText } from '../../../state-machine/memory/budget.js';
+import type { Capacity, MemberLimit } from '../../../state-machine/internal.js';
+import { lowestOf, remedyFor, sizeText } from '../../../state-machine/internal.js';
 import type { TrackedStatus } from '../status.js';
 import { onEach } from './duty.js';
 

@@ -1,7 +1,7 @@
 /** A leader sends nothing to a node that is not a member, so that node has to ask. */
 import type { Observable } from 'rxjs';
 import { exhaustMap, filter, from, interval, map, mergeMap, of, switchMap, take } from 'rxjs';
-import { uniqueNodes } from '../../../../lib/cluster-config.js';
+import { uniqueNodes } from '../../../../lib/index.js';
 import { statusOf } from '../peers.js';
 import type { NodeStatus } from '../protocol.js';
 import { onEach } from './duty.js';

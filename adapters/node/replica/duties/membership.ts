@@ -24,17 +24,16 @@ import {
   switchMap,
   timer,
 } from 'rxjs';
-import type { ClusterConfig } from '../../../../lib/cluster-config.js';
+import type { ClusterConfig, NodeId } from '../../../../lib/index.js';
 import {
   isJointConsensus,
   isMember,
   isVoter,
-  sameIds,
   toJointConsensus,
   uniqueNodes,
-} from '../../../../lib/cluster-config.js';
-import type { NodeId } from '../../../../lib/position.js';
-import { observablePromise } from '../../../clock/virtual-time.js';
+} from '../../../../lib/index.js';
+import { sameIds } from '../../../../lib/internal.js';
+import { observablePromise } from '../../../clock/internal.js';
 import { ChangeRefused, noMajority, NotLeader, OutcomeUnknown, Refused } from '../../../errors.js';
 import type { StateMachine } from '../../../state-machine/state-machine.js';
 import type { MemberAddress } from '../requests/command-log.js';

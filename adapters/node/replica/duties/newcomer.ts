@@ -1,7 +1,6 @@
 /** Checks the status of a node before it joins. Each check throws a ChangeRefused. */
-import type { ClusterConfig } from '../../../../lib/cluster-config.js';
-import { isMember } from '../../../../lib/cluster-config.js';
-import type { NodeId } from '../../../../lib/position.js';
+import type { ClusterConfig, NodeId } from '../../../../lib/index.js';
+import { isMember } from '../../../../lib/index.js';
 import { ChangeRefused } from '../../../errors.js';
 import { abilities, isOlder } from '../formats.js';
 import type { NodeStatus } from '../node-status.js';

@@ -1,6 +1,6 @@
 /** What the node's own duties and requests see beyond `NodeView`. */
 import type { Observable } from 'rxjs';
-import type { NodeId } from '../../../../lib/position.js';
+import type { NodeId } from '../../../../lib/index.js';
 import type { StateMachine } from '../../../state-machine/state-machine.js';
 import type { Machine } from '../machine.js';
 import type { NodeView } from '../node-view.js';

@@ -4,7 +4,7 @@
  */
 import type { Observable, SchedulerLike } from 'rxjs';
 import { asyncScheduler, defer, first, of, repeat, switchMap, timeout, timer } from 'rxjs';
-import type { NodeId } from '../../../../lib/position.js';
+import type { NodeId } from '../../../../lib/index.js';
 import type { NodeStatus } from '../node-status.js';
 import type { Connect } from '../peers.js';
 import { statusOf } from '../peers.js';

@@ -22,8 +22,8 @@ import {
   toDemoted,
   toJointConsensus,
   uniqueNodes,
-} from '../../../../lib/cluster-config.js';
-import type { LogIndex, NodeId } from '../../../../lib/position.js';
+} from '../../../../lib/index.js';
+import type { LogIndex, NodeId } from '../../../../lib/index.js';
 import { NotApplied } from '../../../errors.js';
 import type { StateMachine } from '../../../state-machine/state-machine.js';
 import type { MemberAddress } from '../requests/command-log.js';

@@ -21,10 +21,10 @@ import {
   tap,
   timer,
 } from 'rxjs';
-import { isVoter, uniqueNodes } from '../../../../lib/cluster-config.js';
-import type { LogIndex } from '../../../../lib/position.js';
-import { hasQuorum } from '../../../../lib/quorum.js';
-import type { Fingerprint } from '../../../codec/fingerprint.js';
+import { isVoter, uniqueNodes } from '../../../../lib/index.js';
+import type { LogIndex } from '../../../../lib/index.js';
+import { hasQuorum } from '../../../../lib/internal.js';
+import type { Fingerprint } from '../../../codec/internal.js';
 import { StateDiffers } from '../../../errors.js';
 import { pausableSteps } from '../operators/pausable-steps.js';
 import { statusOf } from '../peers.js';

@@ -1,8 +1,8 @@
 /** What a node stores with the state in a file, and whether a start can continue from it. */
-import { contains } from '../../../../lib/entries.js';
-import type { LogPosition } from '../../../../lib/position.js';
-import { origin, samePosition } from '../../../../lib/position.js';
-import { pack, unpackList } from '../../../codec/message-pack.js';
+import { contains, origin } from '../../../../lib/index.js';
+import type { LogPosition } from '../../../../lib/index.js';
+import { samePosition } from '../../../../lib/internal.js';
+import { pack, unpackList } from '../../../codec/internal.js';
 import type { NodeOptions, ReplicaStore } from '../options.js';
 import { OwnLog } from '../start/own-log.js';
 import { lastDataIndex } from '../state/log-indexes.js';

@@ -1,8 +1,7 @@
 /** Decides when the file of a machine is written, and holds entries back while it has no room. */
 import type { Observable, SchedulerLike } from 'rxjs';
 import { defer, exhaustMap, ignoreElements, merge, repeat, timer } from 'rxjs';
-import type { LogEntries } from '../../../../lib/entries.js';
-import type { LogPosition } from '../../../../lib/position.js';
+import type { LogEntries, LogPosition } from '../../../../lib/index.js';
 import type { Batch } from '../operators/unloading.js';
 import type { ReplicatedState } from '../state/replicated-state.js';
 import { checkpointOf, packCheckpoint } from './checkpoint.js';

@@ -1,7 +1,6 @@
 /** Prepares entries for a state in a file, so that applying them never blocks the node for long. */
-import type { LogEntries, LogEntry } from '../../../../lib/entries.js';
-import { entriesOf, positionedEntries } from '../../../../lib/entries.js';
-import type { LogIndex } from '../../../../lib/position.js';
+import type { LogEntries, LogEntry, LogIndex } from '../../../../lib/index.js';
+import { entriesOf, positionedEntries } from '../../../../lib/index.js';
 import type { Batch } from '../operators/unloading.js';
 import { unpackBatch } from '../requests/command-log.js';
 import type { Pace } from './pace.js';

@@ -21,15 +21,17 @@ import {
   throwError,
   timer,
 } from 'rxjs';
-import type { LogEntries } from '../../../../lib/entries.js';
-import { lastPosition } from '../../../../lib/entries.js';
-import type { LogView } from '../../../../lib/node.js';
-import type { LogIndex, LogPosition } from '../../../../lib/position.js';
-import { origin } from '../../../../lib/position.js';
-import type { Snapshot } from '../../../../lib/snapshot.js';
+import type {
+  LogEntries,
+  LogIndex,
+  LogPosition,
+  LogView,
+  Snapshot,
+} from '../../../../lib/index.js';
+import { lastPosition, origin } from '../../../../lib/index.js';
 import { NotApplied, ReducerVersionError } from '../../../errors.js';
-import { Interrupted } from '../../../state-machine/applied-log.js';
-import type { CommandPosition } from '../../../state-machine/options.js';
+import { Interrupted } from '../../../state-machine/internal.js';
+import type { CommandPosition } from '../../../state-machine/internal.js';
 import { onEach } from '../duties/duty.js';
 import type { NodeParts } from '../node-parts.js';
 import type { NodeView } from '../node-view.js';

@@ -11,13 +11,15 @@ import {
   pairwise,
   startWith,
 } from 'rxjs';
-import type { LogEntries } from '../../../../lib/entries.js';
-import type { StateMachineInput } from '../../../../lib/input.js';
-import type { Adapters } from '../../../../lib/loop.js';
-import type { LogView } from '../../../../lib/node.js';
-import type { LogPosition } from '../../../../lib/position.js';
-import { isPromise } from '../../../codec/realms.js';
-import type { StateMachineOptions } from '../../../state-machine/options.js';
+import type {
+  Adapters,
+  LogEntries,
+  LogPosition,
+  LogView,
+  StateMachineInput,
+} from '../../../../lib/index.js';
+import { isPromise } from '../../../codec/internal.js';
+import type { StateMachineOptions } from '../../../state-machine/internal.js';
 import type { Duty } from '../duties/duty.js';
 import type { Service } from '../machine.js';
 import type { NodeParts } from '../node-parts.js';

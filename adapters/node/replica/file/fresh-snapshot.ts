@@ -11,11 +11,8 @@
  * It only drops messages, which Raft allows any network to do.
  */
 import { defer, filter, map, mergeWith, Subject, tap } from 'rxjs';
-import type { NetworkAction } from '../../../../lib/action.js';
-import { defaultLimits } from '../../../../lib/config.js';
-import type { NetworkInput } from '../../../../lib/input.js';
-import type { Adapters } from '../../../../lib/loop.js';
-import type { NodeId } from '../../../../lib/position.js';
+import type { Adapters, NetworkAction, NetworkInput, NodeId } from '../../../../lib/index.js';
+import { defaultLimits } from '../../../../lib/internal.js';
 
 /** The longest log that a member replays after it has loaded all data. */
 export const maxReplay = {

@@ -1,5 +1,5 @@
 /** How much log a node keeps beside a state in a file. It follows the size of the snapshot. */
-import type { LogSize } from '../../../state-machine/options.js';
+import type { LogSize } from '../../../state-machine/internal.js';
 
 /**
  * A snapshot is due when the log has a quarter of the size of the last one, and at this size at

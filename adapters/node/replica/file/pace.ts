@@ -1,5 +1,5 @@
 /** Cuts long work into slices, so that heartbeats come in between. */
-import { currentScheduler } from '../../../clock/turn-scheduler.js';
+import { currentScheduler } from '../../../clock/internal.js';
 
 export class Pace {
   private readonly scheduler = currentScheduler();

@@ -1,9 +1,7 @@
 /** Builds the state from snapshot and log: at a start, or in place of a damaged file. */
-import type { LogEntries } from '../../../../lib/entries.js';
-import { lastPosition, positionedEntries } from '../../../../lib/entries.js';
-import type { LogIndex } from '../../../../lib/position.js';
-import type { Snapshot } from '../../../../lib/snapshot.js';
-import type { CommandReader } from '../../../storage/store.js';
+import type { LogEntries, LogIndex, Snapshot } from '../../../../lib/index.js';
+import { lastPosition, positionedEntries } from '../../../../lib/index.js';
+import type { CommandReader } from '../../../storage/internal.js';
 import type { Machine, Pieces } from '../machine.js';
 import type { Batch } from '../operators/unloading.js';
 import { loadEntriesToApply } from '../operators/unloading.js';

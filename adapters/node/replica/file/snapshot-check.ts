@@ -11,7 +11,7 @@ import {
   takeWhile,
   timer,
 } from 'rxjs';
-import { isSnapshotLost } from '../../../codec/snapshot-store.js';
+import { isSnapshotLost } from '../../../codec/internal.js';
 import { errorMessage } from '../../../errors.js';
 import type { NodeParts } from '../node-parts.js';
 import type { ReplicaStore } from '../options.js';

@@ -8,7 +8,7 @@
  */
 import type { Observable } from 'rxjs';
 import { NotApplied } from '../../../errors.js';
-import { StoreError } from '../../../storage/store.js';
+import { StoreError } from '../../../storage/index.js';
 import type { Loader } from '../state/loader.js';
 
 export interface StateFile extends Loader {

@@ -1,10 +1,9 @@
 /** A replica delays its commit updates on each network, unless somebody waits for one. */
 import type { Observable, OperatorFunction, SchedulerLike } from 'rxjs';
 import { defer, map, merge, NEVER, Subject, tap } from 'rxjs';
-import type { Action } from '../../../../lib/action.js';
-import type { Input } from '../../../../lib/input.js';
-import type { Urgency } from '../../../network/commit-updates.js';
-import { delayCommitUpdates } from '../../../network/commit-updates.js';
+import type { Action, Input } from '../../../../lib/index.js';
+import type { Urgency } from '../../../network/internal.js';
+import { delayCommitUpdates } from '../../../network/internal.js';
 
 /**
  * Wraps a core so that followers get a commit update with the next call, or alone after `waitMs` to

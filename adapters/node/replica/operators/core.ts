@@ -1,18 +1,11 @@
 /** The consensus core of a node, with the options for recording and tracing it. */
 import type { OperatorFunction } from 'rxjs';
 import { Observable, tap } from 'rxjs';
-import type { Action } from '../../../../lib/action.js';
-import type { Unload } from '../../../../lib/config.js';
-import { defaultLimits } from '../../../../lib/config.js';
-import { isLeaderAlive } from '../../../../lib/election.js';
-import type { Input } from '../../../../lib/input.js';
-import { Node } from '../../../../lib/node.js';
-import type { LogIndex } from '../../../../lib/position.js';
-import { raft } from '../../../../lib/raft.js';
-import { isReady } from '../../../../lib/status.js';
-import { turnScheduler } from '../../../clock/turn-scheduler.js';
-import { Recorder } from '../../../trace/recorder.js';
-import { traced } from '../../../trace/trace.js';
+import type { Action, Input, LogIndex, Unload } from '../../../../lib/index.js';
+import { defaultLimits, isLeaderAlive, isReady } from '../../../../lib/internal.js';
+import { Node, raft } from '../../../../lib/index.js';
+import { turnScheduler } from '../../../clock/index.js';
+import { Recorder, traced } from '../../../trace/index.js';
 import type { Machine } from '../machine.js';
 import { unpackBatch } from '../requests/command-log.js';
 import { timingOf } from '../timing.js';

@@ -1,7 +1,7 @@
 /** A leader that stops first hands over to another voter, so that the others need no election. */
 import type { Observable } from 'rxjs';
 import { catchError, defer, delay, identity, of, race, switchMap, tap, timer } from 'rxjs';
-import type { Priority } from '../../../../lib/config.js';
+import type { Priority } from '../../../../lib/index.js';
 import type { StateMachine } from '../../../state-machine/state-machine.js';
 import type { NodeParts } from '../node-parts.js';
 

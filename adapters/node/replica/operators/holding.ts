@@ -1,5 +1,5 @@
 import { pipe, tap } from 'rxjs';
-import type { Adapters } from '../../../../lib/loop.js';
+import type { Adapters } from '../../../../lib/index.js';
 import type { NodeView } from '../node-view.js';
 
 /**

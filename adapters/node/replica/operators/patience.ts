@@ -4,10 +4,7 @@
  */
 import type { SchedulerLike } from 'rxjs';
 import { defer, filter, merge, Subject, tap } from 'rxjs';
-import type { ClockAction } from '../../../../lib/action.js';
-import type { Input } from '../../../../lib/input.js';
-import type { Adapters } from '../../../../lib/loop.js';
-import type { NodeId } from '../../../../lib/position.js';
+import type { Adapters, ClockAction, Input, NodeId } from '../../../../lib/index.js';
 import type { Service } from '../machine.js';
 import type { NodeOptions } from '../options.js';
 import type { StatusTracker } from '../status.js';

@@ -5,15 +5,19 @@
  */
 import type { MonoTypeOperatorFunction, OperatorFunction } from 'rxjs';
 import { map, Observable } from 'rxjs';
-import type { NetworkAction, StateMachineAction } from '../../../../lib/action.js';
-import type { Unload } from '../../../../lib/config.js';
-import type { LogEntries } from '../../../../lib/entries.js';
-import { lastIndex } from '../../../../lib/entries.js';
-import { ensure } from '../../../../lib/invariant.js';
-import type { AppendEntriesCall } from '../../../../lib/message.js';
-import type { LogIndex, NodeId } from '../../../../lib/position.js';
-import type { CommandReader } from '../../../storage/store.js';
-import { fingerprint } from '../../../trace/trace.js';
+import type {
+  AppendEntriesCall,
+  LogEntries,
+  LogIndex,
+  NetworkAction,
+  NodeId,
+  StateMachineAction,
+  Unload,
+} from '../../../../lib/index.js';
+import { lastIndex } from '../../../../lib/index.js';
+import { ensure } from '../../../../lib/internal.js';
+import type { CommandReader } from '../../../storage/internal.js';
+import { fingerprint } from '../../../trace/internal.js';
 
 interface Placeholder {
   /** The length of the batch in bytes. */

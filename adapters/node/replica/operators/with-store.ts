@@ -1,5 +1,5 @@
 import { defer, ignoreElements, lastValueFrom } from 'rxjs';
-import { isPromise } from '../../../codec/realms.js';
+import { isPromise } from '../../../codec/internal.js';
 import type { Extensions } from '../extensions.js';
 import type { Checkpoint } from '../file/checkpoint.js';
 import type { NodeParts } from '../node-parts.js';

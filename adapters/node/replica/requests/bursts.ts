@@ -8,7 +8,7 @@
  * Commands that would have to wait for room go one by one, as does one that a node has refused as
  * overloaded. In virtual time all do.
  */
-import type { Receiver } from '../../../clock/virtual-time.js';
+import type { Receiver } from '../../../clock/internal.js';
 import type { Admission } from '../../rpc/admission.js';
 import { ownProgram } from '../../rpc/admission.js';
 import type { Failure } from '../../rpc/protocol.js';

@@ -1,5 +1,5 @@
 /** The stream of changes that a node sends to one client: an observer, or a watch of keys. */
-import type { LogIndex } from '../../../../lib/position.js';
+import type { LogIndex } from '../../../../lib/index.js';
 import { Overloaded } from '../../../errors.js';
 import type { RecentCommands } from '../recent-commands.js';
 

@@ -2,10 +2,11 @@
  * The log entries of a replica: the commands of one turn as one batch of bytes. A command is
  * encoded once, by its client, and decoded once on every node, when it is applied.
  */
-import { validateNodeId } from '../../../../lib/cluster-config.js';
-import type { NodeId } from '../../../../lib/position.js';
+import { validateNodeId } from '../../../../lib/internal.js';
+import type { NodeId } from '../../../../lib/index.js';
 import { packListApart } from '../../rpc/flat-list.js';
-import { DecodeError, unpackList } from '../../../codec/message-pack.js';
+import { DecodeError } from '../../../codec/index.js';
+import { unpackList } from '../../../codec/internal.js';
 import { partsOfAddress } from '../../rpc/address.js';
 import { logFormats, newestLogFormat } from '../formats.js';
 import type { Note } from '../state/notes.js';

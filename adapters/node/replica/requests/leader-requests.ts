@@ -1,7 +1,7 @@
 /** The requests that only the leader answers. */
-import type { LogIndex } from '../../../../lib/position.js';
-import type { Receiver } from '../../../clock/virtual-time.js';
-import { converting } from '../../../clock/virtual-time.js';
+import type { LogIndex } from '../../../../lib/index.js';
+import type { Receiver } from '../../../clock/internal.js';
+import { converting } from '../../../clock/internal.js';
 import { NotApplied } from '../../../errors.js';
 import type { Administration, AdministrationRequest } from '../duties/administration.js';
 import type { OwnView } from '../duties/own-view.js';

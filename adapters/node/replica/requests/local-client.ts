@@ -10,10 +10,9 @@ import {
   take,
   timer,
 } from 'rxjs';
-import type { LogIndex } from '../../../../lib/position.js';
-import { isTurnScheduler } from '../../../clock/turn-scheduler.js';
-import type { Receiver } from '../../../clock/virtual-time.js';
-import { converting, promiseOf } from '../../../clock/virtual-time.js';
+import type { LogIndex } from '../../../../lib/index.js';
+import { converting, isTurnScheduler, promiseOf } from '../../../clock/internal.js';
+import type { Receiver } from '../../../clock/internal.js';
 import type { RequestError } from '../../../errors.js';
 import { ChangeRefused, errorMessage, NotApplied, OutcomeUnknown } from '../../../errors.js';
 import type { Failure } from '../../rpc/protocol.js';

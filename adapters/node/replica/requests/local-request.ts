@@ -1,6 +1,6 @@
 /** A request of the node's own program. Each attempt counts in the admission until it ends. */
 import type { SchedulerLike } from 'rxjs';
-import type { Receiver } from '../../../clock/virtual-time.js';
+import type { Receiver } from '../../../clock/internal.js';
 import type { Admission } from '../../rpc/admission.js';
 import { ownProgram } from '../../rpc/admission.js';
 import type { Failure } from '../../rpc/protocol.js';

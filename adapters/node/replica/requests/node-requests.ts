@@ -1,6 +1,6 @@
 /** The answers of a node to clients and to other nodes: its own, or those of the leader. */
 import { first, Subject } from 'rxjs';
-import { captureContext } from '../../../clock/start-context.js';
+import { captureContext } from '../../../clock/internal.js';
 import { errorMessage, NotApplied } from '../../../errors.js';
 import type { Forwarding, ForwardingOptions, OnAnswer } from '../../rpc/forwarding.js';
 import { forwarding } from '../../rpc/forwarding.js';

@@ -5,8 +5,8 @@
  */
 import type { SchedulerLike } from 'rxjs';
 import { interval, Subscription } from 'rxjs';
-import type { LogIndex } from '../../../../lib/position.js';
-import type { Receiver } from '../../../clock/virtual-time.js';
+import type { LogIndex } from '../../../../lib/index.js';
+import type { Receiver } from '../../../clock/internal.js';
 import { OutcomeUnknown } from '../../../errors.js';
 import type { ReplicatedState } from '../state/replicated-state.js';
 import type { StatusTracker } from '../status.js';

@@ -6,7 +6,7 @@
  *     log        -a---------
  *     answers    ----(aa)-a-      the second request waits for the first
  */
-import type { Receiver } from '../../../clock/virtual-time.js';
+import type { Receiver } from '../../../clock/internal.js';
 import { CommandFailed, OutcomeUnknown, Overloaded } from '../../../errors.js';
 import { PendingMap } from '../../../pending-map.js';
 import type { OwnView } from '../duties/own-view.js';

@@ -11,11 +11,14 @@ import {
   tap,
   timer,
 } from 'rxjs';
-import { clusterOf, uniqueNodes } from '../../../../lib/cluster-config.js';
-import type { Recovered } from '../../../../lib/config.js';
-import { ConfigError } from '../../../../lib/config.js';
-import type { LogIndex, NodeId } from '../../../../lib/position.js';
-import { comparePositions, origin } from '../../../../lib/position.js';
+import {
+  clusterOf,
+  comparePositions,
+  ConfigError,
+  origin,
+  uniqueNodes,
+} from '../../../../lib/index.js';
+import type { LogIndex, NodeId, Recovered } from '../../../../lib/index.js';
 import type { NodeAnswer } from '../protocol.js';
 import { sameIncarnation } from './incarnations.js';
 import type { Answers, Peer, StartState, Waiting } from './rules.js';

@@ -1,12 +1,9 @@
 /** Applies the rules of `rules.ts` to a node: at its start, and to its peers while it runs. */
 import type { Observable } from 'rxjs';
 import { exhaustMap, filter, ignoreElements, interval, merge, ReplaySubject } from 'rxjs';
-import type { Action } from '../../../../lib/action.js';
-import { ConfigError } from '../../../../lib/config.js';
-import { lastPosition } from '../../../../lib/entries.js';
-import type { Input } from '../../../../lib/input.js';
-import type { LogIndex, NodeId, Term } from '../../../../lib/position.js';
-import type { HandshakeFault, Lineage, LineageCheck } from '../../../network/network.js';
+import type { Action, Input, LogIndex, NodeId, Term } from '../../../../lib/index.js';
+import { ConfigError, lastPosition } from '../../../../lib/index.js';
+import type { HandshakeFault, Lineage, LineageCheck } from '../../../network/internal.js';
 import { lastDataIndex } from '../state/log-indexes.js';
 import type { StatusTracker } from '../status.js';
 import { historyNote } from '../state/notes.js';

@@ -1,6 +1,6 @@
 /** The notes with the newest incarnation of each id: see `rules.ts` and `replaced-stores.ts`. */
-import type { LogIndex, NodeId } from '../../../../lib/position.js';
-import { crc32 } from '../../../codec/checksum.js';
+import type { LogIndex, NodeId } from '../../../../lib/index.js';
+import { crc32 } from '../../../codec/internal.js';
 import type { Note } from '../state/notes.js';
 
 /** In a request for a barrier: the node has its own disk, and stays a voter. */

@@ -4,10 +4,9 @@
  * A copy looks complete to its own node. But it starts with a generation that was already used, or
  * it lacks entries that its node has acknowledged as a follower, or committed as the leader.
  */
-import type { AppendEntriesReply } from '../../../../lib/message.js';
-import type { LogPosition, NodeId } from '../../../../lib/position.js';
+import type { AppendEntriesReply, LogPosition, NodeId } from '../../../../lib/index.js';
 import type { NodeStart } from '../protocol.js';
-import type { PeerLog } from '../../../storage/disk/acknowledged.js';
+import type { PeerLog } from '../../../storage/disk/internal.js';
 import type { DiskStore } from '../../../storage/disk/disk-store.js';
 
 const emptyLog: PeerLog = { term: 0, index: 0, wasLeader: false };

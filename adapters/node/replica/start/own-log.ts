@@ -1,10 +1,17 @@
 /** What the log of this node has, also before it is committed or applied. */
-import type { StorageAction } from '../../../../lib/action.js';
-import type { Recovered } from '../../../../lib/config.js';
-import type { LogEntries } from '../../../../lib/entries.js';
-import { lastPosition, positionedEntries } from '../../../../lib/entries.js';
-import type { LogIndex, LogPosition } from '../../../../lib/position.js';
-import { comparePositions, origin } from '../../../../lib/position.js';
+import type {
+  LogEntries,
+  LogIndex,
+  LogPosition,
+  Recovered,
+  StorageAction,
+} from '../../../../lib/index.js';
+import {
+  comparePositions,
+  lastPosition,
+  origin,
+  positionedEntries,
+} from '../../../../lib/index.js';
 import { mayHaveAddresses, unpackBatch } from '../requests/command-log.js';
 import type { Note } from '../state/notes.js';
 import { historyNote } from '../state/notes.js';

@@ -15,14 +15,20 @@
  */
 import type { Observable } from 'rxjs';
 import { defer, filter, map, mergeWith, pipe, Subject, tap } from 'rxjs';
-import type { HardState, NetworkAction, StorageAction } from '../../../../lib/action.js';
-import type { Recovered } from '../../../../lib/config.js';
-import { ConfigError, neverPriority } from '../../../../lib/config.js';
-import type { NetworkInput } from '../../../../lib/input.js';
-import type { AppendEntriesReply, Message } from '../../../../lib/message.js';
-import { joiningVote } from '../../../../lib/stages.js';
-import type { LogIndex, NodeId } from '../../../../lib/position.js';
-import { firstInlinePiece } from '../../../codec/snapshot-store.js';
+import type {
+  AppendEntriesReply,
+  HardState,
+  LogIndex,
+  Message,
+  NetworkAction,
+  NetworkInput,
+  NodeId,
+  Recovered,
+  StorageAction,
+} from '../../../../lib/index.js';
+import { ConfigError } from '../../../../lib/index.js';
+import { joiningVote, neverPriority } from '../../../../lib/internal.js';
+import { firstInlinePiece } from '../../../codec/internal.js';
 import type { Batch } from '../operators/unloading.js';
 import type { Devices } from '../options.js';
 import type { Note } from '../state/notes.js';

@@ -41,11 +41,9 @@
  * - Two processes of one incarnation that never answer each other: a cloned volume, a copy without
  *   which no leader was elected, or two empty disks of one id before the first election.
  */
-import type { ClusterConfig } from '../../../../lib/cluster-config.js';
-import { sameIds, uniqueNodes } from '../../../../lib/cluster-config.js';
-import type { LogIndex, LogPosition, NodeId, Term } from '../../../../lib/position.js';
-import { comparePositions } from '../../../../lib/position.js';
-import { hasQuorum } from '../../../../lib/quorum.js';
+import type { ClusterConfig, LogIndex, LogPosition, NodeId, Term } from '../../../../lib/index.js';
+import { hasQuorum, sameIds } from '../../../../lib/internal.js';
+import { comparePositions, uniqueNodes } from '../../../../lib/index.js';
 import type { NodeAnswer } from '../protocol.js';
 
 export type Peer = Extract<NodeAnswer, { type: 'started' }>;

@@ -2,9 +2,8 @@
  * A node that starts tells the others its address, and what its disk has. Each answers with the
  * same about itself, and says whether it knows a newer state of that disk.
  */
-import type { ClusterConfig } from '../../../../lib/cluster-config.js';
-import { ConfigError } from '../../../../lib/config.js';
-import type { LogIndex, LogPosition, NodeId, Term } from '../../../../lib/position.js';
+import type { ClusterConfig, LogIndex, LogPosition, NodeId, Term } from '../../../../lib/index.js';
+import { ConfigError } from '../../../../lib/index.js';
 import type { NodeAnswer, NodeRequest, NodeStart, NodeStatus, Standing } from '../protocol.js';
 import type { Failure } from '../../rpc/protocol.js';
 import type { OlderMembers } from '../older-members.js';

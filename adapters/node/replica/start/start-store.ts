@@ -1,8 +1,6 @@
 /** What the start rules need of a store. */
-import type { Recovered } from '../../../../lib/config.js';
-import { lastPosition } from '../../../../lib/entries.js';
-import type { LogPosition } from '../../../../lib/position.js';
-import { origin } from '../../../../lib/position.js';
+import type { LogPosition, Recovered } from '../../../../lib/index.js';
+import { lastPosition, origin } from '../../../../lib/index.js';
 import type { DiskStore } from '../../../storage/disk/disk-store.js';
 import type { ReplicaStore } from '../options.js';
 

@@ -1,6 +1,6 @@
 /** What an archiver reads of a running node: its snapshot, and the applied entries after it. */
 import { merge } from 'rxjs';
-import { origin } from '../../../../lib/position.js';
+import { origin } from '../../../../lib/index.js';
 import type { Duty } from '../duties/duty.js';
 import { onEach } from '../duties/duty.js';
 import type { NodeParts } from '../node-parts.js';

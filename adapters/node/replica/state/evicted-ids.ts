@@ -3,7 +3,8 @@
  * counts that time itself, so the nodes may keep different ids, and applying an entry never looks
  * here. Only the leader does, before it logs a command: see `requests/repetitions.ts`.
  */
-import { DecodeError, pack, unpackList } from '../../../codec/message-pack.js';
+import { DecodeError } from '../../../codec/index.js';
+import { pack, unpackList } from '../../../codec/internal.js';
 import { isCount } from '../requests/command-log.js';
 import type { Answer } from './answer-queue.js';
 

@@ -1,8 +1,6 @@
 /** What the log has beyond the applied state: at the start of a node, and of a leadership. */
-import type { Recovered } from '../../../../lib/config.js';
-import { entryAt, lastIndex } from '../../../../lib/entries.js';
-import type { Node } from '../../../../lib/node.js';
-import type { LogIndex } from '../../../../lib/position.js';
+import type { LogIndex, Node, Recovered } from '../../../../lib/index.js';
+import { entryAt, lastIndex } from '../../../../lib/index.js';
 
 /** Of the store, when the node started. */
 export interface StoredIndexes {

@@ -1,5 +1,5 @@
 /** Prepares the snapshot of one cluster for a new cluster. */
-import type { Term } from '../../../../lib/position.js';
+import type { Term } from '../../../../lib/index.js';
 import { restoredHistory } from '../../rpc/history.js';
 import type { Pieces } from '../machine.js';
 import { historyNote } from './notes.js';

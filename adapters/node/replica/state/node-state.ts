@@ -1,11 +1,9 @@
 /** Connects the replicated state with an open store. */
 import type { Observable } from 'rxjs';
 import { firstValueFrom, identity, pipe, timer } from 'rxjs';
-import type { Adapters } from '../../../../lib/loop.js';
-import type { LogIndex, LogPosition } from '../../../../lib/position.js';
+import type { Adapters, LogIndex, LogPosition } from '../../../../lib/index.js';
 import { NotApplied } from '../../../errors.js';
-import { stateMachineOf } from '../../../state-machine/assemble.js';
-import { stateMachineSettings } from '../../../state-machine/options.js';
+import { stateMachineOf, stateMachineSettings } from '../../../state-machine/internal.js';
 import type { StateMachine } from '../../../state-machine/state-machine.js';
 import { onEach } from '../duties/duty.js';
 import type { Checkpoint } from '../file/checkpoint.js';

@@ -4,11 +4,10 @@
  */
 import type { Observable } from 'rxjs';
 import { Subject } from 'rxjs';
-import type { PositionedEntry } from '../../../../lib/entries.js';
-import type { LogIndex, NodeId } from '../../../../lib/position.js';
-import { DecodeError } from '../../../codec/message-pack.js';
+import type { LogIndex, NodeId, PositionedEntry } from '../../../../lib/index.js';
+import { DecodeError } from '../../../codec/index.js';
 import { endsNode, errorMessage } from '../../../errors.js';
-import type { CommandPosition } from '../../../state-machine/options.js';
+import type { CommandPosition } from '../../../state-machine/internal.js';
 import type { Applied, Machine, MachineFork, Pieces } from '../machine.js';
 import { Unlogged } from '../machine.js';
 import type { LoggedCommand, LogItem, RequestId } from '../requests/command-log.js';

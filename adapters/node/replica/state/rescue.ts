@@ -3,7 +3,7 @@
  */
 import type { MonoTypeOperatorFunction, SchedulerLike } from 'rxjs';
 import { catchError, concatWith, defer, EMPTY, ignoreElements, throwError, timeout } from 'rxjs';
-import { StoreError } from '../../../storage/store.js';
+import { StoreError } from '../../../storage/index.js';
 import type { SavedState, Snapshots } from './snapshots.js';
 
 /** The damaged disk may hang. */

@@ -1,10 +1,9 @@
 /** A state that is beyond the snapshot, and that the state machine loads like one. */
 import type { OperatorFunction } from 'rxjs';
 import { mergeMap } from 'rxjs';
-import type { StateMachineAction } from '../../../../lib/action.js';
-import { noCluster } from '../../../../lib/cluster-config.js';
-import { lastIndex } from '../../../../lib/entries.js';
-import type { LogPosition } from '../../../../lib/position.js';
+import type { LogPosition, StateMachineAction } from '../../../../lib/index.js';
+import { noCluster } from '../../../../lib/internal.js';
+import { lastIndex } from '../../../../lib/index.js';
 import type { Checkpoint } from '../file/checkpoint.js';
 import { stepsOf } from '../file/entry-steps.js';
 import type { Batch } from '../operators/unloading.js';

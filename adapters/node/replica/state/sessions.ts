@@ -4,8 +4,8 @@
  * state: only the log may decide what it contains, or the nodes' states would differ. What it
  * evicts moves to `EvictedIds`, which is not replicated.
  */
-import { DecodeError, pack, unpackList } from '../../../codec/message-pack.js';
-import { textCodec } from '../../../codec/values.js';
+import { DecodeError, textCodec } from '../../../codec/index.js';
+import { pack, unpackList } from '../../../codec/internal.js';
 import { OutcomeUnknown } from '../../../errors.js';
 import type { ParsedRequestId, RequestId } from '../requests/command-log.js';
 import { isCount } from '../requests/command-log.js';

@@ -1,7 +1,7 @@
 /** The first piece of a snapshot. */
-import type { NodeId } from '../../../../lib/position.js';
-import { naturalOf } from '../../../codec/entries.js';
-import { DecodeError, pack, unpackList } from '../../../codec/message-pack.js';
+import type { NodeId } from '../../../../lib/index.js';
+import { naturalOf, pack, unpackList } from '../../../codec/internal.js';
+import { DecodeError } from '../../../codec/index.js';
 import { snapshotFormats } from '../formats.js';
 import { formatOf } from '../requests/command-log.js';
 import { applyNote, fieldsOfNote, noteOf } from './notes.js';

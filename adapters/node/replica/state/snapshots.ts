@@ -1,14 +1,12 @@
 /** Snapshots of the replicated state: saved and loaded piece by piece, and taken on request. */
 import type { Observable } from 'rxjs';
 import { BehaviorSubject, first, firstValueFrom, map, pipe, race, skip, Subject, tap } from 'rxjs';
-import type { StorageInput } from '../../../../lib/input.js';
-import type { LogIndex } from '../../../../lib/position.js';
-import type { SnapshotStore } from '../../../codec/snapshot-store.js';
-import { writeSnapshot } from '../../../codec/snapshot-store.js';
-import { isRefusal } from '../../../codec/values.js';
+import type { LogIndex, StorageInput } from '../../../../lib/index.js';
+import type { SnapshotStore } from '../../../codec/internal.js';
+import { isRefusal, writeSnapshot } from '../../../codec/internal.js';
 import { errorMessage, NotApplied, OutcomeUnknown } from '../../../errors.js';
 import type { StateMachine } from '../../../state-machine/state-machine.js';
-import type { Store } from '../../../storage/store.js';
+import type { Store } from '../../../storage/index.js';
 import type { Checkpoint } from '../file/checkpoint.js';
 import { FileFault } from '../file/state-file.js';
 import type { LogArchiver } from '../log-archiver.js';

@@ -3,12 +3,17 @@
  * two states share cancels out, so an update skips it. The hash depends only on values and their
  * order, and not on earlier states. Nodes send it to observers, so the numbers must never change.
  */
-import { kinds } from '../../../codec/containers.js';
-import { fingerprintOf, mix } from '../../../codec/fingerprint.js';
-import { immutableTypeOf } from '../../../codec/immutable.js';
-import { isDate, isMap, isSet } from '../../../codec/realms.js';
-import { withoutSharedRuns } from '../../../codec/shared-runs.js';
-import { unsharedEntries } from '../../../codec/unshared-entries.js';
+import {
+  fingerprintOf,
+  immutableTypeOf,
+  isDate,
+  isMap,
+  isSet,
+  kinds,
+  mix,
+  unsharedEntries,
+  withoutSharedRuns,
+} from '../../../codec/internal.js';
 
 /** A slice takes about a millisecond. */
 const workPerSlice = 8192;

@@ -1,8 +1,8 @@
 /** Decides how a start reaches the state that the node has stored. */
 import type { OperatorFunction } from 'rxjs';
 import { identity } from 'rxjs';
-import type { StateMachineAction } from '../../../../lib/action.js';
-import { emptyEntries, lastPosition, truncate } from '../../../../lib/entries.js';
+import type { StateMachineAction } from '../../../../lib/index.js';
+import { emptyEntries, lastPosition, truncate } from '../../../../lib/index.js';
 import type { Checkpoint } from '../file/checkpoint.js';
 import { bytesUpTo } from '../file/entry-steps.js';
 import { rebuildSaved } from '../file/rebuild.js';

@@ -3,10 +3,9 @@
  * runs exactly the commands that the nodes will run. A command that fails is still logged, because
  * its request id must keep that answer. The last item of the entry says which ones have failed.
  */
-import type { LogPosition } from '../../../../lib/position.js';
+import type { LogPosition } from '../../../../lib/index.js';
 import { CommandFailed, errorMessage, NotApplied, RequestError } from '../../../errors.js';
-import type { Verdict } from '../../../state-machine/pending.js';
-import type { PackedCommands, Tip, Tried } from '../../../state-machine/trial.js';
+import type { PackedCommands, Tip, Tried, Verdict } from '../../../state-machine/internal.js';
 import type { MachineFork } from '../machine.js';
 import { Unlogged } from '../machine.js';
 import type { LogItem } from '../requests/command-log.js';

@@ -8,15 +8,12 @@
  */
 import { defer, finalize, interval, map, mergeMap, share, startWith } from 'rxjs';
 import type { Observable } from 'rxjs';
-import type { Action } from '../../../../lib/action.js';
-import type { Input } from '../../../../lib/input.js';
-import type { Message } from '../../../../lib/message.js';
-import type { LogIndex, NodeId } from '../../../../lib/position.js';
+import type { Action, Input, LogIndex, Message, NodeId } from '../../../../lib/index.js';
 import { summaryOf } from '../../views/message-kinds.js';
 import type { Batch } from '../../replica/operators/unloading.js';
 import { LoadMeter, noLoad, MessageGroups } from './summaries.js';
 import type { EventsFrame, DashboardEvent, Load, StatusFrame } from './protocol.js';
-import { origin } from '../../../../lib/position.js';
+import { origin } from '../../../../lib/index.js';
 import type { ProcedureFigures } from '../../replica/procedure-figures.js';
 import type { StatusReport } from '../../replica/status-report.js';
 

@@ -2,7 +2,7 @@
  * A page that was loaded over HTTPS reaches only one node, but each node has its own error texts.
  * So that node passes the request on with the identity of the page, and the other one checks it.
  */
-import type { NodeId } from '../../../../lib/position.js';
+import type { NodeId } from '../../../../lib/index.js';
 import type { Observable } from 'rxjs';
 import { catchError, first, firstValueFrom, map, of, timeout } from 'rxjs';
 import type { Identity } from '../../rpc/identity.js';

@@ -7,14 +7,18 @@
  *
  * All times are milliseconds of the node's own clock. Do not compare times of different nodes.
  */
-import type { Role } from '../../../../lib/action.js';
-import type { ClusterConfig } from '../../../../lib/cluster-config.js';
-import type { LogIndex, NodeId, Term } from '../../../../lib/position.js';
+import type {
+  ClusterConfig,
+  LogIndex,
+  NodeId,
+  Progress,
+  Role,
+  Term,
+} from '../../../../lib/index.js';
 import type { Health } from '../../replica/health.js';
 import type { PendingWork, TriggerStatus } from '../../replica/node-status.js';
 import type { ErrorText, ProcedureFigures } from '../../replica/procedure-figures.js';
 import type { MessageKind } from '../../views/message-kinds.js';
-import type { Progress } from '../../../../lib/node.js';
 import type { LogTail } from '../../replica/log-tail.js';
 
 export const dashboardPath = '/live';

@@ -7,16 +7,16 @@ import type { IncomingHttpHeaders, IncomingMessage, Server } from 'node:http';
 import type { Subscription } from 'rxjs';
 import { asyncScheduler, EMPTY, ignoreElements, Observable, tap } from 'rxjs';
 import type { WebSocket } from 'ws';
-import type { NodeId } from '../../../../lib/position.js';
+import type { NodeId } from '../../../../lib/index.js';
 import { errorMessage } from '../../../errors.js';
 import {
+  acceptSockets,
   closeCode,
   closeReason,
   openSocket,
   pulse,
-} from '../../../network/websocket/connection.js';
-import type { DialTls } from '../../../network/websocket/options.js';
-import { acceptSockets } from '../../../network/websocket/upgrade.js';
+} from '../../../network/websocket/internal.js';
+import type { DialTls } from '../../../network/websocket/internal.js';
 import type { Identity } from '../../rpc/identity.js';
 import { anonymous, unidentified } from '../../rpc/identity.js';
 import { dashboardPath, dashboardProtocol, maxAppFrameBytes } from './protocol.js';

@@ -1,5 +1,5 @@
 /** Summaries of bounded size for the dashboard: messages and load. */
-import type { NodeId } from '../../../../lib/position.js';
+import type { NodeId } from '../../../../lib/index.js';
 import type { MessageSummary } from '../../views/message-kinds.js';
 import type { Load, MessagesSeen } from './protocol.js';
 

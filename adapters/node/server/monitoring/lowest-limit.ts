@@ -1,7 +1,7 @@
 /** Names the smallest voter in `rxraft status`, and in the text of `/status`. */
 import type { NodeStatus } from '../../replica/node-status.js';
-import type { MemberLimit } from '../../../state-machine/memory/budget.js';
-import { sizeText } from '../../../state-machine/memory/budget.js';
+import type { MemberLimit } from '../../../state-machine/internal.js';
+import { sizeText } from '../../../state-machine/internal.js';
 
 /** The lowest limit of the voters, if another member has a higher one. */
 export function unevenLimit(status: NodeStatus | null): MemberLimit | undefined {

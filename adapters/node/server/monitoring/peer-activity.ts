@@ -1,7 +1,5 @@
 /** What the messages of Raft show to a node: which peers run, and how often it was deposed. */
-import type { Action } from '../../../../lib/action.js';
-import type { Input } from '../../../../lib/input.js';
-import type { NodeId, Term } from '../../../../lib/position.js';
+import type { Action, Input, NodeId, Term } from '../../../../lib/index.js';
 import type { NodeStatus } from '../../replica/protocol.js';
 
 /** The longest default election timeout. A candidate sends its calls at least this often. */

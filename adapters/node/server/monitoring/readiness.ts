@@ -1,6 +1,6 @@
 /** Checks whether a node is ready to serve clients. */
 import { catchError, filter, firstValueFrom, from, map, of, take, timeout, timer } from 'rxjs';
-import type { LogIndex, NodeId } from '../../../../lib/position.js';
+import type { LogIndex, NodeId } from '../../../../lib/index.js';
 import { Overloaded } from '../../../errors.js';
 
 export interface Progress {

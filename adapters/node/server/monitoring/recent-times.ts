@@ -1,8 +1,6 @@
 /** How fast a node is now: its disk, its event loop, and the way to other nodes. */
-import type { ClusterConfig } from '../../../../lib/cluster-config.js';
-import { isMember } from '../../../../lib/cluster-config.js';
-import type { Message } from '../../../../lib/message.js';
-import type { NodeId, Term } from '../../../../lib/position.js';
+import type { ClusterConfig, Message, NodeId, Term } from '../../../../lib/index.js';
+import { isMember } from '../../../../lib/index.js';
 import type { Batch } from '../../replica/operators/unloading.js';
 
 const periodMs = 5000;

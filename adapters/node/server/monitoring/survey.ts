@@ -4,9 +4,9 @@
  * only for a node that has accepted the connection, or from which another node receives messages.
  */
 import { timer } from 'rxjs';
-import type { NodeId } from '../../../../lib/position.js';
+import type { NodeId } from '../../../../lib/index.js';
 import { errorMessage } from '../../../errors.js';
-import type { DialTls } from '../../../network/websocket/options.js';
+import type { DialTls } from '../../../network/websocket/internal.js';
 import type { NodeAnswer, NodeRequest, NodeStatus } from '../../replica/protocol.js';
 import { nodeProtocol } from '../../replica/protocol.js';
 import { SocketConnection } from '../../rpc/connection.js';

@@ -2,8 +2,7 @@
  * Says how a cluster is, and what to do about it. `rxraft status` and `/status` begin with this
  * text. The dashboard shows it as a headline and its detail.
  */
-import type { Role } from '../../../../lib/action.js';
-import type { LogIndex, NodeId, Term } from '../../../../lib/position.js';
+import type { LogIndex, NodeId, Role, Term } from '../../../../lib/index.js';
 import type { Health } from '../../replica/health.js';
 import { isOlder, oldestRelease } from '../../replica/formats.js';
 import { safetyFaultOf } from './safety.js';

@@ -3,7 +3,7 @@
  * secrets, and for each request that was refused because of missing rights. It has no values.
  */
 import { createHash } from 'node:crypto';
-import { ConfigError } from '../../../../lib/config.js';
+import { ConfigError } from '../../../../lib/index.js';
 import { errorMessage } from '../../../errors.js';
 import type { NodeAnswer, NodeRequest } from '../../replica/protocol.js';
 import { kindOf } from '../../replica/protocol.js';
@@ -12,7 +12,7 @@ import type { Failure } from '../../rpc/protocol.js';
 import { isFailure } from '../../rpc/protocol.js';
 import type { TraceFile } from '../../../trace/file.js';
 import { traceFile } from '../../../trace/file.js';
-import { toJson } from '../../../codec/text.js';
+import { toJson } from '../../../codec/internal.js';
 import type { Credential } from './rights.js';
 
 /** Describes requests and results for the audit log, without values. */

@@ -5,7 +5,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { ConfigError } from '../../../../lib/config.js';
+import { ConfigError } from '../../../../lib/index.js';
 import { errorMessage } from '../../../errors.js';
 import { parseRights } from './rights.js';
 import { pemBlocks, pemOf, readSecretText } from './secret-text.js';

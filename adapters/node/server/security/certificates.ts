@@ -12,10 +12,10 @@ import type { Socket } from 'node:net';
 import type { PeerCertificate, TlsOptions } from 'node:tls';
 import { TLSSocket } from 'node:tls';
 import { WebSocket } from 'ws';
-import { ConfigError } from '../../../../lib/config.js';
-import type { NodeId } from '../../../../lib/position.js';
-import { lookup } from '../../../network/websocket/lookup.js';
-import type { DialTls, PeerTls } from '../../../network/websocket/options.js';
+import { ConfigError } from '../../../../lib/index.js';
+import type { NodeId } from '../../../../lib/index.js';
+import { lookup } from '../../../network/websocket/internal.js';
+import type { DialTls, PeerTls } from '../../../network/websocket/internal.js';
 import type { WebSocketClass } from '../../rpc/connection.js';
 import type { Identity } from '../../rpc/identity.js';
 import type { CertificateFiles } from './certificate-files.js';
@@ -23,7 +23,7 @@ import { faultOf, isRenewalDue, readCertificateFiles, subjectOf } from './certif
 import type { Credential } from './rights.js';
 import { asIdentity, parseRights } from './rights.js';
 
-export { ConfigError } from '../../../../lib/config.js';
+export { ConfigError } from '../../../../lib/index.js';
 
 const minVersion = 'TLSv1.3';
 

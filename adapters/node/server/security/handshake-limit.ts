@@ -4,7 +4,7 @@
  * behind which an attacker must not lock out the other clients.
  */
 import type { Server, Socket } from 'node:net';
-import { addressOf } from '../../../network/websocket/fair-limit.js';
+import { addressOf } from '../../../network/websocket/internal.js';
 
 /** A token bucket for each address. It is enough for health checks. */
 const burst = 10;

@@ -8,7 +8,7 @@
 import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { isDeepStrictEqual } from 'node:util';
-import { ConfigError } from '../../../../lib/config.js';
+import { ConfigError } from '../../../../lib/index.js';
 import { errorMessage } from '../../../errors.js';
 import type { Credential } from './rights.js';
 import { parseRights, takesPrefixes } from './rights.js';

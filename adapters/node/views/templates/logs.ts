@@ -1,9 +1,9 @@
 /** The view "Logs": the log of each node, and the copies of each entry. */
 import type { TemplateResult } from 'lit/html.js';
 import { html } from 'lit/html.js';
-import type { ClusterConfig } from '../../../../lib/cluster-config.js';
-import { isVoter } from '../../../../lib/cluster-config.js';
-import { hasQuorum } from '../../../../lib/quorum.js';
+import type { ClusterConfig } from '../../../../lib/index.js';
+import { isVoter } from '../../../../lib/index.js';
+import { hasQuorum } from '../../../../lib/internal.js';
 import type { History, LogCell, NodeAt, NodeView } from '../history.js';
 import { lastIndexOf, nodesAt, termClass } from '../history.js';
 import { newestConfig } from '../majorities.js';

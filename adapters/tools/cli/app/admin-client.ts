@@ -2,13 +2,12 @@
 import type * as Http from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
-import type { ExportedRows } from '../../../data/app/admin/reads.js';
-import type { AdminRequest, AdminResults } from '../../../data/app/admin/route.js';
-import { AppError, codes, isUnavailable } from '../../../data/app/wire/errors.js';
-import { randomId } from '../../../data/app/wire/frames.js';
+import type { AdminRequest, AdminResults, ExportedRows } from '../../../data/app/admin/internal.js';
+import { AppError } from '../../../data/app/index.js';
+import { codes, isUnavailable, randomId } from '../../../data/app/internal.js';
 import { errorMessage, NotApplied, OutcomeUnknown } from '../../../errors.js';
-import type { DialTls } from '../../../network/websocket/options.js';
-import { distantConnectMs, nodeTimeouts } from '../../../node/server/node-connection.js';
+import type { DialTls } from '../../../network/websocket/internal.js';
+import { distantConnectMs, nodeTimeouts } from '../../../node/server/internal.js';
 import type { ClientFlags } from '../shell/client-commands.js';
 import { tlsOf } from '../shell/client-commands.js';
 import { readAll } from '../shell/input.js';

@@ -1,9 +1,14 @@
 /** The commands that only apps have: `tables`, `run`, `dismiss`, and those for their work. */
 import type { Command } from 'commander';
-import type { TableSummary } from '../../../data/app/admin/reads.js';
-import { AppError } from '../../../data/app/wire/errors.js';
-import { stripControlChars, stripControlCharsInLines, table, toJson } from '../../../codec/text.js';
-import { textOf } from '../../../node/server/file-text.js';
+import type { TableSummary } from '../../../data/app/admin/internal.js';
+import { AppError } from '../../../data/app/index.js';
+import {
+  stripControlChars,
+  stripControlCharsInLines,
+  table,
+  toJson,
+} from '../../../codec/internal.js';
+import { textOf } from '../../../node/server/internal.js';
 import type { ClientFlags } from '../shell/client-commands.js';
 import { client, keyCommand } from '../shell/client-commands.js';
 import { InputError, valueOf } from '../shell/input.js';

@@ -1,8 +1,8 @@
 /** What `export` does with an app: it writes the records of one revision as JSON Lines. */
-import { adminCodes } from '../../../data/app/admin/errors.js';
-import { timersTable } from '../../../data/app/data/layout.js';
-import { AppError } from '../../../data/app/wire/errors.js';
-import { isStandardOutput } from '../../../node/server/output-file.js';
+import { adminCodes } from '../../../data/app/admin/internal.js';
+import { timersTable } from '../../../data/app/internal.js';
+import { AppError } from '../../../data/app/index.js';
+import { isStandardOutput } from '../../../node/server/internal.js';
 import { writeExport } from '../export/export-output.js';
 import { InputError } from '../shell/input.js';
 import type { PastFlags } from '../past/flags.js';

@@ -1,11 +1,14 @@
 /** Sends the parts of one import, and reports what triggers have done in it. */
-import type { Edit, Edited } from '../../../data/app/admin/edits.js';
-import { adminCodes } from '../../../data/app/admin/errors.js';
-import type { ImportProgress } from '../../../data/app/admin/import-part.js';
-import type { TableSummary } from '../../../data/app/admin/reads.js';
-import type { TriggerEffect } from '../../../data/app/data/trigger-effects.js';
-import { describeEffects, sumOfEffects } from '../../../data/app/data/trigger-effects.js';
-import type { TriggerMode } from '../../../data/app/model/migration.js';
+import type {
+  Edit,
+  Edited,
+  ImportProgress,
+  TableSummary,
+} from '../../../data/app/admin/internal.js';
+import { adminCodes } from '../../../data/app/admin/internal.js';
+import type { TriggerEffect } from '../../../data/app/internal.js';
+import { describeEffects, sumOfEffects } from '../../../data/app/internal.js';
+import type { TriggerMode } from '../../../data/app/index.js';
 import type { AdminClient } from './admin-client.js';
 
 export class ImportSender {

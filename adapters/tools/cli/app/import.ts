@@ -1,17 +1,18 @@
 /** What `import` does with an app: it sets the records of a file, in order and in batches. */
 import { existsSync, statSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { Edit } from '../../../data/app/admin/edits.js';
-import { stoppingCodes } from '../../../data/app/admin/edits.js';
-import { adminCodes } from '../../../data/app/admin/errors.js';
-import type { TableSummary } from '../../../data/app/admin/reads.js';
-import { parseRecord, requireRoom, toTagged } from '../../../data/app/admin/record-text.js';
-import type { Fields } from '../../../data/app/data/rows.js';
-import { presenceKey } from '../../../data/app/leader/holders.js';
-import type { TriggerMode } from '../../../data/app/model/migration.js';
-import type { ErrorFields } from '../../../data/app/wire/errors.js';
-import { codes } from '../../../data/app/wire/errors.js';
-import { stripControlChars } from '../../../codec/text.js';
+import type { Edit, TableSummary } from '../../../data/app/admin/internal.js';
+import {
+  adminCodes,
+  parseRecord,
+  requireRoom,
+  stoppingCodes,
+  toTagged,
+} from '../../../data/app/admin/internal.js';
+import type { ErrorFields, Fields } from '../../../data/app/internal.js';
+import { codes, presenceKey } from '../../../data/app/internal.js';
+import type { TriggerMode } from '../../../data/app/index.js';
+import { stripControlChars } from '../../../codec/internal.js';
 import { errorMessage } from '../../../errors.js';
 import type { ClientFlags } from '../shell/client-commands.js';
 import type { ExportedRecord } from '../import/export-lines.js';

@@ -5,7 +5,7 @@ import type {
   Row,
   Rows,
   TableSummary,
-} from '../../../data/app/admin/reads.js';
+} from '../../../data/app/admin/internal.js';
 import type { ClientFlags } from '../shell/client-commands.js';
 import type { Selection } from '../export/selection.js';
 import { AdminClient } from './admin-client.js';

@@ -1,10 +1,8 @@
 /** What `get`, `put`, `delete` and `list` do with the records of an app. */
 import { isDeepStrictEqual } from 'node:util';
-import type { Edit, Edited } from '../../../data/app/admin/edits.js';
-import { adminCodes } from '../../../data/app/admin/errors.js';
-import type { Row } from '../../../data/app/admin/reads.js';
-import { parseRecord, recordText } from '../../../data/app/admin/record-text.js';
-import { textOf } from '../../../node/server/file-text.js';
+import type { Edit, Edited, Row } from '../../../data/app/admin/internal.js';
+import { adminCodes, parseRecord, recordText } from '../../../data/app/admin/internal.js';
+import { textOf } from '../../../node/server/internal.js';
 import type { ClientFlags } from '../shell/client-commands.js';
 import { InputError, UsageError } from '../shell/input.js';
 import { writeOutput } from '../shell/output.js';

@@ -1,18 +1,18 @@
 /** Records and refusals, as people type and read them. */
-import { adminCodes, keepUnknownHint } from '../../../data/app/admin/errors.js';
-import type { Row } from '../../../data/app/admin/reads.js';
 import {
+  adminCodes,
   fromTagged,
+  keepUnknownHint,
   recordText,
   requireExactIntegers,
   tagExamples,
-} from '../../../data/app/admin/record-text.js';
-import type { ErrorFields } from '../../../data/app/wire/errors.js';
-import { codes } from '../../../data/app/wire/errors.js';
-import { counted, stripControlChars, toText } from '../../../codec/text.js';
+} from '../../../data/app/admin/internal.js';
+import type { Row } from '../../../data/app/admin/internal.js';
+import type { ErrorFields } from '../../../data/app/internal.js';
+import { codes } from '../../../data/app/internal.js';
+import { counted, stripControlChars, toText } from '../../../codec/internal.js';
 import { errorMessage } from '../../../errors.js';
-import { TooLarge } from '../../../data/key-value/input.js';
-import { parseJson } from '../../../data/key-value/json-text.js';
+import { parseJson, TooLarge } from '../../../data/key-value/internal.js';
 import { InputError, UsageError } from '../shell/input.js';
 
 export type Place = Pick<Row, 'table' | 'key'>;

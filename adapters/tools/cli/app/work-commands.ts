@@ -1,8 +1,8 @@
 /** The commands for the timers, tasks and crons of an app. */
 import type { Command } from 'commander';
-import { timersTable } from '../../../data/app/data/layout.js';
-import { AppError } from '../../../data/app/wire/errors.js';
-import { counted, stripControlChars, toText } from '../../../codec/text.js';
+import { timersTable } from '../../../data/app/internal.js';
+import { AppError } from '../../../data/app/index.js';
+import { counted, stripControlChars, toText } from '../../../codec/internal.js';
 import { errorMessage, OutcomeUnknown } from '../../../errors.js';
 import type { ClientFlags } from '../shell/client-commands.js';
 import { client, keyCommand } from '../shell/client-commands.js';

@@ -6,10 +6,13 @@ import { isIP } from 'node:net';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { errorMessage } from '../../../errors.js';
-import { parseRights } from '../../../node/server/security/rights.js';
-import { pemBlocks, readSecretText } from '../../../node/server/security/secret-text.js';
-import { interruptible } from '../../../node/server/interrupt.js';
-import { parseAddress } from '../../../node/server/listen.js';
+import {
+  interruptible,
+  parseAddress,
+  parseRights,
+  pemBlocks,
+  readSecretText,
+} from '../../../node/server/internal.js';
 import { InputError, UsageError } from '../shell/input.js';
 import { peersOf, positiveInteger } from '../serve/node-options.js';
 

@@ -1,11 +1,10 @@
 /** The commands for operators: status, membership, snapshots. */
 import type { Command } from 'commander';
-import { validateNodeId } from '../../../../lib/cluster-config.js';
-import type { NodeAnswer, NodeRequest } from '../../../node/replica/protocol.js';
-import { distantConnectMs } from '../../../node/server/node-connection.js';
-import type { Failure } from '../../../node/rpc/protocol.js';
-import { isFailure } from '../../../node/rpc/protocol.js';
-import { validateNodeAddress } from '../../../node/server/listen.js';
+import { validateNodeId } from '../../../../lib/internal.js';
+import type { NodeAnswer, NodeRequest } from '../../../node/replica/internal.js';
+import { distantConnectMs, validateNodeAddress } from '../../../node/server/internal.js';
+import type { Failure } from '../../../node/rpc/internal.js';
+import { isFailure } from '../../../node/rpc/internal.js';
 import type { ClientFlags } from '../shell/client-commands.js';
 import { client, tlsOf, withCluster, withClusterOf } from '../shell/client-commands.js';
 import { UsageError } from '../shell/input.js';
@@ -19,7 +18,7 @@ import {
 } from '../shell/output.js';
 import type { StatusFlags } from './status.js';
 import { clusterReport, status } from './status.js';
-import { printable, stripControlChars, table } from '../../../codec/text.js';
+import { printable, stripControlChars, table } from '../../../codec/internal.js';
 
 /** A snapshot of a large state takes minutes while clients write. */
 const snapshotTimeoutSeconds = 300;

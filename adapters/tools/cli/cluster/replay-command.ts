@@ -6,9 +6,8 @@ export function addReplayCommand(program: Command): void {
     .command('replay')
     .description('Repeat what nodes have recorded with --record, step by step.')
     .argument('<files...>', 'the recordings of one or more nodes')
-    .action(
-async (files: string[]) => {
-const { replayFiles } = await import('./replay.js');
-await replayFiles(files);
-});
+    .action(async (files: string[]) => {
+      const { replayFiles } = await import('./replay.js');
+      await replayFiles(files);
+    });
 }

@@ -1,38 +1,36 @@
 /** Replays recordings, and prints each turn. */
 import { existsSync, lstatSync, realpathSync } from 'node:fs';
 import { getHeapStatistics } from 'node:v8';
-import type { RecordedInput } from '../../../trace/turn-text.js';
-import { summaryOf, textOfMessage } from '../../../trace/turn-text.js';
-import type { ReplayedTurn } from '../../../trace/replay.js';
+import type { RecordedInput } from '../../../trace/internal.js';
+import { isRecording, summaryOf, textOfMessage } from '../../../trace/internal.js';
+import type { ReplayedTurn } from '../../../trace/index.js';
 import { errorMessage } from '../../../errors.js';
-import { lossyTextOf } from '../../../node/server/file-text.js';
-import { stripControlCharsInLines } from '../../../codec/text.js';
+import { lossyTextOf } from '../../../node/server/internal.js';
+import { stripControlCharsInLines } from '../../../codec/internal.js';
 import { InputError, readAll } from '../shell/input.js';
 import { openInput } from '../shell/lines.js';
 import { exitCodes } from '../shell/output.js';
-import { isRecording, replay } from '../../../trace/replay.js';
+import { replay } from '../../../trace/index.js';
 
 export async function replayFiles(files: readonly string[]): Promise<void> {
-      const texts: string[] = [];
-      for (const path of new Set(files.flatMap(pathsOf))) {
-        const text = await textOf(path);
-        if (!isRecording(text))
-          throw new InputError(
-            `${path} is not a recording. "rxraft node --record FILE" writes one`,
-          );
-        texts.push(text);
-      }
-      let steps = 0;
-      for (const turn of replay(texts)) {
-        process.stdout.write(`${stripControlCharsInLines(describeTurn(turn))}\n`);
-        if (turn.recorded !== null) steps += 1;
-        if (!turn.isDifferent) continue;
-        process.stdout.write('This version of rxraft differs here: see "recorded".\n');
-        process.exitCode = exitCodes.refused;
-        return;
-      }
-      if (steps === 0) throw new InputError('the recording has no complete state to begin with');
-      process.stdout.write(`Replayed ${steps} steps. This version of rxraft acts as recorded.\n`);
+  const texts: string[] = [];
+  for (const path of new Set(files.flatMap(pathsOf))) {
+    const text = await textOf(path);
+    if (!isRecording(text))
+      throw new InputError(`${path} is not a recording. "rxraft node --record FILE" writes one`);
+    texts.push(text);
+  }
+  let steps = 0;
+  for (const turn of replay(texts)) {
+    process.stdout.write(`${stripControlCharsInLines(describeTurn(turn))}\n`);
+    if (turn.recorded !== null) steps += 1;
+    if (!turn.isDifferent) continue;
+    process.stdout.write('This version of rxraft differs here: see "recorded".\n');
+    process.exitCode = exitCodes.refused;
+    return;
+  }
+  if (steps === 0) throw new InputError('the recording has no complete state to begin with');
+  process.stdout.write(`Replayed ${steps} steps. This version of rxraft acts as recorded.\n`);
 }
 
 /** The older half of a recording is in `FILE.1`. */

@@ -1,18 +1,23 @@
 /** The command `status`: asks all nodes for their status, and prints a verdict and a table. */
 import { styleText } from 'node:util';
 import { defer, fromEvent, lastValueFrom, merge, repeat, takeUntil, tap } from 'rxjs';
-import type { NodeId } from '../../../../lib/position.js';
-import type { DialTls } from '../../../network/websocket/options.js';
-import { distantConnectMs, isAccessFault } from '../../../node/server/node-connection.js';
-import { isOlder, oldestRelease, release } from '../../../node/replica/formats.js';
-import type { PendingWork } from '../../../node/replica/node-status.js';
-import type { NodeStatus } from '../../../node/replica/protocol.js';
-import type { MemberLimit } from '../../../state-machine/memory/budget.js';
-import { stripControlChars, table, wrapped } from '../../../codec/text.js';
-import { limitText, unevenLimit } from '../../../node/server/monitoring/lowest-limit.js';
-import { isSameProcess } from '../../../node/server/monitoring/safety.js';
-import { Survey } from '../../../node/server/monitoring/survey.js';
-import { isUnsafe, newestOf, verdictOf } from '../../../node/server/monitoring/verdict.js';
+import type { NodeId } from '../../../../lib/index.js';
+import type { DialTls } from '../../../network/websocket/internal.js';
+import {
+  distantConnectMs,
+  isAccessFault,
+  isSameProcess,
+  isUnsafe,
+  limitText,
+  newestOf,
+  Survey,
+  unevenLimit,
+  verdictOf,
+} from '../../../node/server/internal.js';
+import { isOlder, oldestRelease, release } from '../../../node/replica/internal.js';
+import type { NodeStatus, PendingWork } from '../../../node/replica/internal.js';
+import type { MemberLimit } from '../../../state-machine/internal.js';
+import { stripControlChars, table, wrapped } from '../../../codec/internal.js';
 import type { ClientFlags } from '../shell/client-commands.js';
 import { tlsOf } from '../shell/client-commands.js';
 import { exitCodes, flushAndExit, announceWait } from '../shell/output.js';

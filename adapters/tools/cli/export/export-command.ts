@@ -6,7 +6,7 @@ import { rawHelp } from '../app/find-app.js';
 import { keyCommand } from '../shell/client-commands.js';
 import { writeExport } from './export-output.js';
 import { UsageError } from '../shell/input.js';
-import { toJson } from '../keys/json.js';
+import { toJson } from '../../../codec/internal.js';
 import { addPastOptions, parseMoment } from '../past/flags.js';
 import { isFileName, requireOutside } from '../past/output-path.js';
 import type { ReaderFlags } from '../past/readers.js';

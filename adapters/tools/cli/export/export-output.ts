@@ -1,6 +1,6 @@
 /** Writes an export to a file or to standard output, and shows its progress. */
 import { errorMessage } from '../../../errors.js';
-import { isStandardOutput, writeOutputFile } from '../../../node/server/output-file.js';
+import { isStandardOutput, writeOutputFile } from '../../../node/server/internal.js';
 import { writeOutput } from '../shell/output.js';
 import { withProgress } from '../shell/progress.js';
 

@@ -1,8 +1,8 @@
 /** Keeps the secret tables that a command has not asked for out of its output. */
-import { timersTable } from '../../../data/app/data/layout.js';
+import { timersTable } from '../../../data/app/internal.js';
 import { toKey } from '../../../data/store/internal.js';
-import type { JsonBytes } from '../keys/json.js';
-import { jsonBytes } from '../keys/json.js';
+import type { JsonBytes } from '../../../data/key-value/server/internal.js';
+import { jsonBytes } from '../../../data/key-value/server/internal.js';
 import { printNote } from '../past/flags.js';
 
 export interface SecretFlags {

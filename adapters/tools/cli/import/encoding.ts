@@ -1,6 +1,6 @@
 /** Turns a file of rows into UTF-8. */
 import { isUtf8 } from 'node:buffer';
-import { asUtf8, withHead } from '../../../node/server/file-text.js';
+import { asUtf8, withHead } from '../../../node/server/internal.js';
 import { InputError } from '../shell/input.js';
 
 /** The header of a CSV file must fit. */

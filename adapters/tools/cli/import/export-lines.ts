@@ -1,6 +1,6 @@
 /** Reads the lines that `export` writes for an app. */
 import * as v from 'valibot';
-import { fromTagged, requireRoom } from '../../../data/app/admin/record-text.js';
+import { fromTagged, requireRoom } from '../../../data/app/admin/internal.js';
 import { maxValueBytes } from '../../../data/store/internal.js';
 import { readJson } from '../app/text.js';
 import { InputError } from '../shell/input.js';

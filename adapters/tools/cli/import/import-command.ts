@@ -1,7 +1,7 @@
 /** The command `import`, for the records of an app and the keys of a store. */
 import type { Command } from 'commander';
 import { Option } from 'commander';
-import { triggerModes } from '../../../data/app/model/migration.js';
+import { triggerModes } from '../../../data/app/internal.js';
 import { isApp, keepUnknownHelp } from '../app/find-app.js';
 import type { ImportFlags } from '../app/import.js';
 import { keyCommand } from '../shell/client-commands.js';

@@ -3,9 +3,9 @@
  * streaming parser would refuse a comma after the last object, and could not go on after an invalid
  * one, as `--missing` does.
  */
-import { requireRoom } from '../../../data/app/admin/record-text.js';
-import type { Fields } from '../../../data/app/data/rows.js';
-import { maxJsonBytes } from '../../../data/key-value/json-text.js';
+import { requireRoom } from '../../../data/app/admin/internal.js';
+import type { Fields } from '../../../data/app/internal.js';
+import { maxJsonBytes } from '../../../data/key-value/internal.js';
 import { maxValueBytes } from '../../../data/store/internal.js';
 import { InputError } from '../shell/input.js';
 import { utf8Text } from './encoding.js';

@@ -3,16 +3,14 @@
  * key that the client may not write stops the import, also with `--missing`.
  */
 import * as v from 'valibot';
-import { asUtf8 } from '../../../node/server/file-text.js';
-import { stripControlChars } from '../../../codec/text.js';
+import { asUtf8 } from '../../../node/server/internal.js';
+import { stripControlChars, toJson, toText } from '../../../codec/internal.js';
 import { errorMessage } from '../../../errors.js';
-import { TooLarge } from '../../../data/key-value/input.js';
-import { parseJson } from '../../../data/key-value/json-text.js';
-import { TypedTransactions } from '../../../data/key-value/typed-transactions.js';
+import { parseJson, TooLarge, TypedTransactions } from '../../../data/key-value/internal.js';
 import { limits, validateTransaction } from '../../../data/store/internal.js';
 import { leftCount } from '../app/text.js';
 import { InputError } from '../shell/input.js';
-import { jsonBytes, toJson, toText } from '../keys/json.js';
+import { jsonBytes } from '../../../data/key-value/server/internal.js';
 import type { RawLine } from '../shell/lines.js';
 import { readLines } from '../shell/lines.js';
 import type { JsonStore } from '../keys/store.js';

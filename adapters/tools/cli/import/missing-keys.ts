@@ -1,8 +1,8 @@
 /** What `import --missing` does with a batch for a store. */
 import { NotApplied } from '../../../errors.js';
 import { limits, toKey } from '../../../data/store/internal.js';
-import type { JsonBytes } from '../keys/json.js';
-import { jsonBytes } from '../keys/json.js';
+import type { JsonBytes } from '../../../data/key-value/server/internal.js';
+import { jsonBytes } from '../../../data/key-value/server/internal.js';
 import type { JsonStore } from '../keys/store.js';
 
 type Store = Pick<JsonStore, 'transaction'>;

@@ -1,7 +1,6 @@
 /** Makes records of the rows that another system has written. */
-import type { JsonSchema } from '../../../data/app/model/json-schema.js';
-import type { Fields } from '../../../data/app/data/rows.js';
-import { fieldOf } from '../../../data/app/data/rows.js';
+import type { Fields, JsonSchema } from '../../../data/app/internal.js';
+import { fieldOf } from '../../../data/app/internal.js';
 import { errorMessage } from '../../../errors.js';
 import { InputError } from '../shell/input.js';
 import type { Cell, Cells } from './csv-rows.js';

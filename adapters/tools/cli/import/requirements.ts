@@ -1,6 +1,6 @@
 /** Refuses the lines of an import that would repeat or misread the past. */
-import type { TableSummary } from '../../../data/app/admin/reads.js';
-import type { TriggerMode } from '../../../data/app/model/migration.js';
+import type { TableSummary } from '../../../data/app/admin/internal.js';
+import type { TriggerMode } from '../../../data/app/index.js';
 import { InputError } from '../shell/input.js';
 import type { ExportedRecord } from './export-lines.js';
 

@@ -1,8 +1,8 @@
 /** The lines that `import --missing` has not brought back. */
-import { counted } from '../../../codec/text.js';
+import { counted } from '../../../codec/internal.js';
 import { errorMessage, OutcomeUnknown } from '../../../errors.js';
-import type { Write } from '../../../node/server/output-file.js';
-import { writeOutputFile } from '../../../node/server/output-file.js';
+import type { Write } from '../../../node/server/internal.js';
+import { writeOutputFile } from '../../../node/server/internal.js';
 import { InputError } from '../shell/input.js';
 
 export interface MissingOptions {

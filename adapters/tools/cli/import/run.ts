@@ -1,6 +1,6 @@
 /** Runs the import of a file, and prints its progress and its result. */
 import { realpath, stat } from 'node:fs/promises';
-import { isStandardOutput } from '../../../node/server/output-file.js';
+import { isStandardOutput } from '../../../node/server/internal.js';
 import { UsageError } from '../shell/input.js';
 import { openInput } from '../shell/lines.js';
 import { printNote } from '../past/flags.js';

@@ -1,5 +1,5 @@
 /** Reads numbers, times and the like from text. A refusal is an InputError with a remedy. */
-import { toJson } from '../../../codec/text.js';
+import { toJson } from '../../../codec/internal.js';
 import { InputError } from '../shell/input.js';
 import { dateInZone, isNamedZone } from './zones.js';
 

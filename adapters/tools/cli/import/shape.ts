@@ -1,6 +1,6 @@
 /** What a table's schema allows at one place of a record. */
-import type { JsonSchema } from '../../../data/app/model/json-schema.js';
-import { fieldOf } from '../../../data/app/data/rows.js';
+import type { JsonSchema } from '../../../data/app/internal.js';
+import { fieldOf } from '../../../data/app/internal.js';
 
 const typeNames: Readonly<Record<string, string>> = {
   string: 'text',

@@ -1,5 +1,5 @@
 /** Names the `--types` that may help if the schema has refused a time. */
-import { fieldOf } from '../../../data/app/data/rows.js';
+import { fieldOf } from '../../../data/app/internal.js';
 import type { Shape } from './shape.js';
 
 /** `json` has the tags of an export. The shape is the schema's, and `given` is from `--types`. */

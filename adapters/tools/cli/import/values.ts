@@ -1,7 +1,7 @@
 /** Gives the values of a row the types of their fields. */
-import { fromTagged, maxDepth, tagExamples } from '../../../data/app/admin/record-text.js';
-import type { Fields } from '../../../data/app/data/rows.js';
-import { fieldOf } from '../../../data/app/data/rows.js';
+import { fromTagged, maxDepth, tagExamples } from '../../../data/app/admin/internal.js';
+import type { Fields } from '../../../data/app/internal.js';
+import { fieldOf } from '../../../data/app/internal.js';
 import { InputError } from '../shell/input.js';
 import type { Cell } from './csv-rows.js';
 import { parseExactly } from './json-rows.js';

@@ -1,10 +1,9 @@
 /** The commands `put`, `get` and `delete`. */
 import type { Command } from 'commander';
 import { InvalidArgumentError, Option } from 'commander';
-import { printable } from '../../../codec/text.js';
-import { secondsToMs } from '../../../data/key-value/input.js';
-import type { Answer, Request } from '../../../data/key-value/protocol.js';
-import { changeRequest } from '../../../data/key-value/protocol.js';
+import { printable } from '../../../codec/internal.js';
+import { changeRequest, secondsToMs } from '../../../data/key-value/internal.js';
+import type { Answer, Request } from '../../../data/key-value/internal.js';
 import type { Condition } from '../../../data/store/internal.js';
 import { limits, maxKeyBytes } from '../../../data/store/internal.js';
 import { askIsApp, isApp, keepUnknownHelp, rawHelp } from '../app/find-app.js';
@@ -12,7 +11,7 @@ import { liveRecords } from '../app/reader.js';
 import { deleteRecord, getRecord, setRecord } from '../app/records.js';
 import { keyCommand } from '../shell/client-commands.js';
 import { InputError, keyOf, UsageError, utf8Of, valueOf } from '../shell/input.js';
-import { jsonBytes } from './json.js';
+import { jsonBytes } from '../../../data/key-value/server/internal.js';
 import type { Outcome } from '../shell/output.js';
 import { failureOutcome, outcome, report, unexpectedAnswer } from '../shell/output.js';
 import { addPastOptions } from '../past/flags.js';

@@ -1,14 +1,14 @@
 /** The command `list`: prints or counts the keys with a prefix. */
 import type { Command } from 'commander';
 import { Option } from 'commander';
-import type { Entry } from '../../../data/key-value/typed-transactions.js';
+import type { Entry } from '../../../data/key-value/internal.js';
 import { rawHelp } from '../app/find-app.js';
 import type { ListFlags } from '../app/records.js';
 import { listRecords } from '../app/records.js';
 import { keyCommand } from '../shell/client-commands.js';
 import { parsePrefix } from '../shell/input.js';
-import type { JsonBytes } from './json.js';
-import { toJson, toText } from './json.js';
+import type { JsonBytes } from '../../../data/key-value/server/internal.js';
+import { toJson, toText } from '../../../codec/internal.js';
 import { positiveInteger } from '../serve/node-options.js';
 import { writeOutput } from '../shell/output.js';
 import { addPastOptions } from '../past/flags.js';

@@ -3,19 +3,16 @@ import { Readable } from 'node:stream';
 import { map, throwError, timeout } from 'rxjs';
 import { WebSocket } from 'ws';
 import { errorMessage } from '../../../errors.js';
-import { typedWith } from '../../../data/key-value/server/http/json.js';
-import type { Answer } from '../../../data/key-value/protocol.js';
-import { toNodeRequest, toStoreAnswer } from '../../../data/key-value/protocol.js';
-import type { Entry } from '../../../data/key-value/typed-transactions.js';
-import { nodeProtocol } from '../../../node/replica/protocol.js';
-import type { Dialer } from '../../../node/rpc/connection.js';
-import { SocketConnection } from '../../../node/rpc/connection.js';
-import { distantConnectMs, nodeDialer, nodeTimeouts } from '../../../node/server/node-connection.js';
-import { isFailure } from '../../../node/rpc/protocol.js';
+import { jsonBytes, typedWith } from '../../../data/key-value/server/internal.js';
+import type { Answer, Entry } from '../../../data/key-value/internal.js';
+import { toNodeRequest, toStoreAnswer } from '../../../data/key-value/internal.js';
+import { nodeProtocol } from '../../../node/replica/internal.js';
+import type { Dialer } from '../../../node/rpc/internal.js';
+import { isFailure, SocketConnection } from '../../../node/rpc/internal.js';
+import { distantConnectMs, nodeDialer, nodeTimeouts } from '../../../node/server/internal.js';
 import type { ClientFlags } from '../shell/client-commands.js';
 import { tlsOf } from '../shell/client-commands.js';
-import type { JsonBytes } from './json.js';
-import { jsonBytes } from './json.js';
+import type { JsonBytes } from '../../../data/key-value/server/internal.js';
 
 export type Entries = readonly Entry<JsonBytes, JsonBytes>[];
 

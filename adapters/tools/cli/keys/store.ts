@@ -1,18 +1,21 @@
 /** The typed store for commands, with keys and values as they are in JSON. */
 import { asyncScheduler, NEVER } from 'rxjs';
-import { askStore, settleWith } from '../../../data/key-value/ask.js';
-import type { GetOptions, KeyValueStore } from '../../../data/key-value/client-types.js';
-import type { Transport } from '../../../data/key-value/methods.js';
-import { storeMethods } from '../../../data/key-value/methods.js';
-import type { Answer, Request } from '../../../data/key-value/protocol.js';
-import type { ListOptions } from '../../../data/key-value/typed-transactions.js';
-import { ClusterClient } from '../../../node/replica/cluster-client.js';
-import { distantConnectMs, nodeDialer, nodeTimeouts } from '../../../node/server/node-connection.js';
+import { askStore, settleWith, storeMethods } from '../../../data/key-value/internal.js';
+import type {
+  Answer,
+  GetOptions,
+  KeyValueStore,
+  ListOptions,
+  Request,
+  Transport,
+} from '../../../data/key-value/internal.js';
+import { ClusterClient } from '../../../node/replica/internal.js';
+import { distantConnectMs, nodeDialer, nodeTimeouts } from '../../../node/server/internal.js';
 import type { ClientFlags } from '../shell/client-commands.js';
 import { tlsOf, withClusterOf } from '../shell/client-commands.js';
 import { keyOf } from '../shell/input.js';
-import type { JsonBytes } from './json.js';
-import { jsonBytes } from './json.js';
+import type { JsonBytes } from '../../../data/key-value/server/internal.js';
+import { jsonBytes } from '../../../data/key-value/server/internal.js';
 import type { Entries } from './scan-keys.js';
 import { scanKeys } from './scan-keys.js';
 

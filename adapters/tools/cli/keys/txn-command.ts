@@ -1,15 +1,14 @@
 /** The command `txn`: runs a transaction that is given as JSON. */
 import type { Command } from 'commander';
 import { errorMessage } from '../../../errors.js';
-import { TooLarge } from '../../../data/key-value/input.js';
-import { textOf } from '../../../node/server/file-text.js';
-import { maxJsonBytes, parseJson } from '../../../data/key-value/json-text.js';
-import type { TransactionRequest } from '../../../data/key-value/typed-transactions.js';
+import { maxJsonBytes, parseJson, TooLarge } from '../../../data/key-value/internal.js';
+import { textOf } from '../../../node/server/internal.js';
+import type { TransactionRequest } from '../../../data/key-value/internal.js';
 import type { ClientFlags } from '../shell/client-commands.js';
 import { keyCommand } from '../shell/client-commands.js';
 import { InputError, readAll } from '../shell/input.js';
-import type { JsonBytes } from './json.js';
-import { toJson } from './json.js';
+import type { JsonBytes } from '../../../data/key-value/server/internal.js';
+import { toJson } from '../../../codec/internal.js';
 import { openInput } from '../shell/lines.js';
 import { writeOutput } from '../shell/output.js';
 import { withStore } from './store.js';

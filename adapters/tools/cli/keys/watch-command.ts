@@ -1,17 +1,15 @@
 /** The command `watch`: prints a line for each change. */
-import type { LogIndex } from '../../../../lib/position.js';
-import type { NamedAnswer, WatchRequest } from '../../../data/key-value/protocol.js';
-import { nodeDialer, nodeTimeouts } from '../../../node/server/node-connection.js';
-import type { Lost } from '../../../data/key-value/watch-client.js';
-import { watchThroughReconnects } from '../../../data/key-value/watch-client.js';
-import { watchRequest } from '../../../data/key-value/watch-request.js';
+import type { LogIndex } from '../../../../lib/index.js';
+import type { Lost, NamedAnswer, WatchRequest } from '../../../data/key-value/internal.js';
+import { nodeDialer, nodeTimeouts } from '../../../node/server/internal.js';
+import { watchRequest, watchThroughReconnects } from '../../../data/key-value/internal.js';
 import type { KeyChange } from '../../../data/store/internal.js';
 import type { ClientFlags } from '../shell/client-commands.js';
 import { client, tlsOf } from '../shell/client-commands.js';
 import { InputError, UsageError, keyOf } from '../shell/input.js';
-import { jsonBytes, toJson } from './json.js';
+import { jsonBytes } from '../../../data/key-value/server/internal.js';
+import { printable, printableWord, stripControlChars, toJson } from '../../../codec/internal.js';
 import { announceWait, flushAndExit } from '../shell/output.js';
-import { stripControlChars, printable, printableWord } from '../../../codec/text.js';
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
 import { finalize, fromEvent, lastValueFrom, merge, takeUntil, tap } from 'rxjs';

@@ -5,10 +5,10 @@
  */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { crc32 } from '../../../codec/checksum.js';
-import type { Readable } from '../../../storage/durable-store.js';
-import { headKey, openHead, readNumber, replaceNode } from '../../../storage/records.js';
-import { StoreError } from '../../../storage/store.js';
+import { crc32 } from '../../../codec/internal.js';
+import type { Readable } from '../../../storage/internal.js';
+import { headKey, openHead, readNumber, replaceNode } from '../../../storage/internal.js';
+import { StoreError } from '../../../storage/index.js';
 
 /** Rejects with a StoreError if the database lacks an acknowledged batch. */
 export async function requireAcknowledged(folder: string, database: Readable): Promise<void> {

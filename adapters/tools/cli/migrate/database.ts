@@ -1,11 +1,9 @@
 /** Opens a LevelDB folder. The optional package classic-level is loaded at the first use. */
-import { byteCodec } from '../../../codec/values.js';
-import type { Readable } from '../../../storage/durable-store.js';
-import { openStore } from '../../../storage/durable-store.js';
-import type { Identity } from '../../../storage/records.js';
-import { identityKey, openIdentity, replaceNode } from '../../../storage/records.js';
-import type { Store, StoreFault } from '../../../storage/store.js';
-import { StoreError } from '../../../storage/store.js';
+import { byteCodec } from '../../../codec/index.js';
+import type { Identity, Readable } from '../../../storage/internal.js';
+import { identityKey, openIdentity, openStore, replaceNode } from '../../../storage/internal.js';
+import type { Store, StoreFault } from '../../../storage/index.js';
+import { StoreError } from '../../../storage/index.js';
 import { requireAcknowledged } from './acknowledged.js';
 
 export interface Database extends Readable {

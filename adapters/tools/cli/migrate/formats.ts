@@ -1,9 +1,8 @@
 /** Converts the log entries and snapshots of the key-value store of release 0.1. */
-import { DecodeError, unpackList } from '../../../codec/message-pack.js';
-import { textCodec } from '../../../codec/values.js';
-import type { LogItem } from '../../../node/replica/requests/command-log.js';
-import { memberAddressOf, packBatch } from '../../../node/replica/requests/command-log.js';
-import { packHead } from '../../../node/replica/state/snapshot-head.js';
+import { DecodeError, textCodec } from '../../../codec/index.js';
+import { unpackList } from '../../../codec/internal.js';
+import type { LogItem } from '../../../node/replica/internal.js';
+import { memberAddressOf, packBatch, packHead } from '../../../node/replica/internal.js';
 import { encodeCommand, readLength } from '../../../data/store/internal.js';
 
 type Bytes = Uint8Array;

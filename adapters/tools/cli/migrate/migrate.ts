@@ -8,22 +8,25 @@
 import { constants, existsSync, lstatSync } from 'node:fs';
 import { copyFile, open, readdir, rm, rmdir, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { noData } from '../../../node/server/new-cluster.js';
+import { noData } from '../../../node/server/internal.js';
 import { ownerOf } from '../../../storage/disk/disk-store.js';
 import {
+  hasCode,
   hasDiskStore,
+  isIncidental,
   keyValueMark,
+  lockFolder,
+  makeFolder,
   migrationPart,
   needsMigration,
   originalName,
   rejectUnmigrated,
-} from '../../../storage/disk/first-release.js';
-import { lockFolder } from '../../../storage/disk/folder-lock.js';
-import { makeFolder, syncFolder } from '../../../storage/disk/folder.js';
+  renameFile,
+  syncFolder,
+} from '../../../storage/disk/internal.js';
 import { changeOwner, stablePath } from '../shell/ownership.js';
-import { hasCode, isIncidental, renameFile } from '../../../storage/disk/system.js';
-import type { Identity } from '../../../storage/records.js';
-import { StoreError } from '../../../storage/store.js';
+import type { Identity } from '../../../storage/internal.js';
+import { StoreError } from '../../../storage/index.js';
 import { levelErrorOf, openDatabase, readDatabase } from './database.js';
 import type { Kind } from './write-store.js';
 import { writeStore } from './write-store.js';

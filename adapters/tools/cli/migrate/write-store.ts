@@ -5,22 +5,20 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { lastValueFrom, of } from 'rxjs';
-import { writeSnapshot } from '../../../codec/snapshot-store.js';
-import { byteCodec, DecodeError } from '../../../codec/values.js';
-import {
-  isFirstSnapshot,
-  piecesOfFirstSnapshot,
-} from '../../../node/reducer/state/first-snapshot.js';
-import { unpackBatch } from '../../../node/replica/requests/command-log.js';
+import { writeSnapshot } from '../../../codec/internal.js';
+import { byteCodec, DecodeError } from '../../../codec/index.js';
+import { isFirstSnapshot, piecesOfFirstSnapshot } from '../../../node/reducer/internal.js';
+import { unpackBatch } from '../../../node/replica/internal.js';
 import type { DiskStore, SnapshotFile } from '../../../storage/disk/disk-store.js';
 import { diskStore } from '../../../storage/disk/disk-store.js';
 import {
+  fileMode,
   keyValueMark,
   packRawSnapshot,
   rawSnapshotPath,
-} from '../../../storage/disk/first-release.js';
-import { fileMode, syncFolder } from '../../../storage/disk/folder.js';
-import { StoreError } from '../../../storage/store.js';
+  syncFolder,
+} from '../../../storage/disk/internal.js';
+import { StoreError } from '../../../storage/index.js';
 import type { Content } from './database.js';
 import { convertBatch, convertSnapshot } from './formats.js';
 

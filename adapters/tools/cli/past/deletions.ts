@@ -2,10 +2,10 @@
  * `export --deleted`: writes each deleted record or key as it was just before its deletion. The
  * lines wait in a spool, so a damaged file or a migration stops the export before its first line.
  */
-import { keyOfText, ownKeys, timersTable } from '../../../data/app/data/layout.js';
+import { keyOfText, ownKeys, timersTable } from '../../../data/app/internal.js';
 import type { ChangeReader, Point, Write } from '../../../data/archive/internal.js';
 import { describeChanges, withChanges, withPast } from '../../../data/archive/internal.js';
-import { counted, printable } from '../../../codec/text.js';
+import { counted, printable, toJson } from '../../../codec/internal.js';
 import type { Key, Store, StoredRecord } from '../../../data/store/internal.js';
 import {
   areKeysOfApp,
@@ -18,7 +18,7 @@ import {
 import { deletedLineOf } from '../app/text.js';
 import { writeExport } from '../export/export-output.js';
 import { InputError, keyOf, UsageError } from '../shell/input.js';
-import { jsonBytes, toJson } from '../keys/json.js';
+import { jsonBytes } from '../../../data/key-value/server/internal.js';
 import { SecretFilter } from '../export/secret-tables.js';
 import type { SelectionFlags } from '../export/selection.js';
 import { noTables, prefixesOf, selectionOf } from '../export/selection.js';

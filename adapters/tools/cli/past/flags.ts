@@ -2,8 +2,8 @@
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
 import type { Moment, Past, PastOptions } from '../../../data/archive/internal.js';
-import { stripControlChars, stripControlCharsInLines } from '../../../codec/text.js';
-import { interruptible } from '../../../node/server/interrupt.js';
+import { stripControlChars, stripControlCharsInLines } from '../../../codec/internal.js';
+import { interruptible } from '../../../node/server/internal.js';
 import { UsageError } from '../shell/input.js';
 import { abandonOutput } from '../shell/output.js';
 import { withProgress } from '../shell/progress.js';

@@ -1,11 +1,10 @@
 /** The command `history`: prints the versions of one key or record, or the changes of many. */
 import type { Command } from 'commander';
 import { Option } from 'commander';
-import type { MigrationProgress } from '../../../data/app/data/indexes.js';
-import { ownKeys } from '../../../data/app/data/layout.js';
-import { plainValues } from '../../../data/app/model/users.js';
+import type { MigrationProgress } from '../../../data/app/internal.js';
+import { ownKeys, plainValues } from '../../../data/app/internal.js';
 import type { ChangeReader, Version } from '../../../data/archive/internal.js';
-import { counted, printable } from '../../../codec/text.js';
+import { counted, printable } from '../../../codec/internal.js';
 import type { Key, Store } from '../../../data/store/internal.js';
 import { areKeysOfApp, onlyKey, toBytes, toKey, withPrefix } from '../../../data/store/internal.js';
 import { rawHelp } from '../app/find-app.js';

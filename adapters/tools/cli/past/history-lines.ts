@@ -1,14 +1,13 @@
 /** The lines of `history`, as text or as JSON. */
-import { lastPassed } from '../../../data/app/leader/migrations/migration-progress.js';
-import { recordText } from '../../../data/app/admin/record-text.js';
-import type { MigrationProgress } from '../../../data/app/data/indexes.js';
-import { textOfKey, timersTable } from '../../../data/app/data/layout.js';
-import { plainValues } from '../../../data/app/model/users.js';
+import { lastPassed, plainValues, textOfKey, timersTable } from '../../../data/app/internal.js';
+import { recordText } from '../../../data/app/admin/internal.js';
+import type { MigrationProgress } from '../../../data/app/internal.js';
 import type { Point } from '../../../data/archive/internal.js';
 import type { Key } from '../../../data/store/internal.js';
 import { toBytes } from '../../../data/store/internal.js';
 import { migratedField } from '../app/text.js';
-import { jsonBytes, toJson, toText } from '../keys/json.js';
+import { jsonBytes } from '../../../data/key-value/server/internal.js';
+import { toJson, toText } from '../../../codec/internal.js';
 
 export interface LineFlags {
   readonly json?: true;

@@ -1,7 +1,7 @@
 /** Checks where an export of past data goes. */
 import { readlink, realpath } from 'node:fs/promises';
 import { basename, dirname, join, resolve, sep } from 'node:path';
-import { isStandardOutput } from '../../../node/server/output-file.js';
+import { isStandardOutput } from '../../../node/server/internal.js';
 import { UsageError } from '../shell/input.js';
 
 /** As in Linux. */

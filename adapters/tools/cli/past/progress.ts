@@ -1,8 +1,6 @@
 /** Follows how far the migrations of each table are, while past changes are read. */
-import { decodeRecord } from '../../../data/app/data/app-state.js';
-import type { MigrationProgress } from '../../../data/app/data/indexes.js';
-import { ownKeys } from '../../../data/app/data/layout.js';
-import { plainValues } from '../../../data/app/model/users.js';
+import { decodeRecord, ownKeys, plainValues } from '../../../data/app/internal.js';
+import type { MigrationProgress } from '../../../data/app/internal.js';
 import type { Change, Key, Records } from '../../../data/store/internal.js';
 import { keyOf, withPrefix } from '../../../data/store/internal.js';
 

@@ -1,18 +1,20 @@
 /** Gives a command the same readers for a cluster and for past data. */
 import { setImmediate } from 'node:timers/promises';
 import { asyncScheduler, NEVER, noop } from 'rxjs';
-import { ensure } from '../../../../lib/invariant.js';
+import { ensure } from '../../../../lib/internal.js';
 import type { Past } from '../../../data/archive/internal.js';
-import type { Transport } from '../../../data/key-value/methods.js';
-import { storeMethods } from '../../../data/key-value/methods.js';
-import type { Request, StoreAnswer } from '../../../data/key-value/protocol.js';
-import { toNodeRequest, toStoreAnswer } from '../../../data/key-value/protocol.js';
-import { keyQueries } from '../../../data/key-value/reads.js';
+import type { Request, StoreAnswer, Transport } from '../../../data/key-value/internal.js';
+import {
+  keyQueries,
+  storeMethods,
+  toNodeRequest,
+  toStoreAnswer,
+} from '../../../data/key-value/internal.js';
 import type { Store } from '../../../data/store/internal.js';
 import { isApp } from '../app/find-app.js';
 import type { RecordReader } from '../app/reader.js';
 import { liveRecords } from '../app/reader.js';
-import { jsonBytes } from '../keys/json.js';
+import { jsonBytes } from '../../../data/key-value/server/internal.js';
 import type { KeyFlags, KeyReader } from '../keys/store.js';
 import { pagesOf, withStore } from '../keys/store.js';
 import type { PastFlags } from './flags.js';

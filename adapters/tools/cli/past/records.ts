@@ -3,22 +3,26 @@
  * records are read as they were stored, and only the tables that have records are known.
  */
 import { setImmediate } from 'node:timers/promises';
-import { adminCodes } from '../../../data/app/admin/errors.js';
+import { adminCodes, recordText } from '../../../data/app/admin/internal.js';
 import type {
   ExportedRows,
   ListOptions,
   Row,
   Rows,
   TableSummary,
-} from '../../../data/app/admin/reads.js';
-import { lastPassed } from '../../../data/app/leader/migrations/migration-progress.js';
-import { recordText } from '../../../data/app/admin/record-text.js';
-import { decodeRecord } from '../../../data/app/data/app-state.js';
-import type { MigrationProgress } from '../../../data/app/data/indexes.js';
-import { keyOfText, ownKeys, textOfKey, timersTable } from '../../../data/app/data/layout.js';
-import { withTimers } from '../../../data/app/data/secrets.js';
-import { decodeTriggers } from '../../../data/app/data/triggers.js';
-import { AppError } from '../../../data/app/wire/errors.js';
+} from '../../../data/app/admin/internal.js';
+import {
+  decodeRecord,
+  decodeTriggers,
+  keyOfText,
+  lastPassed,
+  ownKeys,
+  textOfKey,
+  timersTable,
+  withTimers,
+} from '../../../data/app/internal.js';
+import type { MigrationProgress } from '../../../data/app/internal.js';
+import { AppError } from '../../../data/app/index.js';
 import { withPast } from '../../../data/archive/internal.js';
 import { errorMessage } from '../../../errors.js';
 import type { Range, Records, StoredRecord } from '../../../data/store/internal.js';

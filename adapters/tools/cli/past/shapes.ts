@@ -1,8 +1,6 @@
 /** Finds deleted records that a later migration of their table has missed. */
-import { decodeRecord } from '../../../data/app/data/app-state.js';
-import type { MigrationProgress } from '../../../data/app/data/indexes.js';
-import { ownKeys } from '../../../data/app/data/layout.js';
-import { passedMigrations } from '../../../data/app/leader/migrations/migration-progress.js';
+import { decodeRecord, ownKeys, passedMigrations } from '../../../data/app/internal.js';
+import type { MigrationProgress } from '../../../data/app/internal.js';
 import type { Records } from '../../../data/store/internal.js';
 import type { Place } from '../app/text.js';
 import { pathOf } from '../app/text.js';

@@ -1,8 +1,8 @@
 /** The command `verify`: checks an archive, a backup or the folder of a stopped node. */
 import { stat } from 'node:fs/promises';
 import type { Command } from 'commander';
-import { stripControlChars } from '../../../codec/text.js';
-import { verifyBackup } from '../../../node/server/backup.js';
+import { stripControlChars } from '../../../codec/internal.js';
+import { verifyBackup } from '../../../node/server/internal.js';
 import { describe } from '../restore/new-cluster.js';
 import { InputError, UsageError } from '../shell/input.js';
 import { writeOutput } from '../shell/output.js';

@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { App } from '../../../data/app/model/define.js';
-import { rehearsalVariable } from '../../../data/app/admin/rehearsal-flag.js';
+import type { App } from '../../../data/app/index.js';
+import { rehearsalVariable } from '../../../data/app/admin/internal.js';
 import { errorMessage } from '../../../errors.js';
 import { InputError, UsageError } from '../shell/input.js';
 

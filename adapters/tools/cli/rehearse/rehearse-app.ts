@@ -2,20 +2,27 @@
 import { Console } from 'node:console';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { noop } from 'rxjs';
-import { noSuchTable } from '../../../data/app/admin/errors.js';
-import { recordText } from '../../../data/app/admin/record-text.js';
-import { AppState, decodeRecord } from '../../../data/app/data/app-state.js';
-import type { TableLayout } from '../../../data/app/data/layout.js';
-import { textOfKey, timersTable } from '../../../data/app/data/layout.js';
-import { isAtOddsWithData, noticeOf } from '../../../data/app/data/notices.js';
-import { Reader } from '../../../data/app/data/reader.js';
-import type { App } from '../../../data/app/model/define.js';
-import { AppRehearsal } from '../../../data/app/admin/rehearsal.js';
-import { RunLimit } from '../../../data/app/run/run-limit.js';
-import { watchdogOf } from '../../../data/app/run/watchdog.js';
+import {
+  AppRehearsal,
+  noSuchTable,
+  recordText,
+  watchdogOf,
+} from '../../../data/app/admin/internal.js';
+import {
+  AppState,
+  decodeRecord,
+  isAtOddsWithData,
+  noticeOf,
+  Reader,
+  RunLimit,
+  textOfKey,
+  timersTable,
+} from '../../../data/app/internal.js';
+import type { TableLayout } from '../../../data/app/internal.js';
+import type { App } from '../../../data/app/index.js';
 import type { Moment } from '../../../data/archive/internal.js';
 import { withPrivateStore } from '../../../data/archive/internal.js';
-import { stripControlCharsInLines } from '../../../codec/text.js';
+import { stripControlCharsInLines } from '../../../codec/internal.js';
 import { keyAfter, keyOf, withPrefix } from '../../../data/store/internal.js';
 import { lineOf, recordCount } from '../app/text.js';
 import { writeExport } from '../export/export-output.js';

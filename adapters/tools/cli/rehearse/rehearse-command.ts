@@ -1,7 +1,6 @@
 /** The command `rehearse`: tries the migrations of an app, or a new reducer, before a deploy. */
 import type { Command } from 'commander';
 import { Option } from 'commander';
-import { table } from '../../../codec/text.js';
 import { UsageError } from '../shell/input.js';
 import { flushAndExit } from '../shell/output.js';
 import { atHelp, fromHelp, parseMoment, parseSource } from '../past/flags.js';
@@ -63,9 +62,9 @@ export function addRehearseCommand(program: Command): void {
     .addHelpText('after', help)
     .action(async ({ app, from, data, reducer, ...flags }: RehearseFlags) => {
       if (data !== undefined && reducer !== undefined) {
-const { rehearseReducer } = await import('./rehearse-reducer.js');
-return rehearseReducer(data, reducer);
-}
+        const { rehearseReducer } = await import('./rehearse-reducer.js');
+        return rehearseReducer(data, reducer);
+      }
       if (app === undefined || from === undefined) {
         throw new UsageError(
           'give --app FILE and --from PATH, or --reducer FILE and --data FOLDER',

@@ -2,15 +2,14 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
-import type { PositionedEntry } from '../../../../lib/entries.js';
+import type { PositionedEntry } from '../../../../lib/index.js';
 import { errorMessage } from '../../../errors.js';
-import { interruptible } from '../../../node/server/interrupt.js';
-import type { Outcome, Rehearsal, RehearsalOptions } from '../../../node/reducer/checks/rehearsal.js';
-import { stripControlChars, table } from '../../../codec/text.js';
+import { interruptible, requireReplica, withStoppedNode } from '../../../node/server/internal.js';
+import type { Outcome, Rehearsal, RehearsalOptions } from '../../../node/reducer/internal.js';
+import { stripControlChars, table } from '../../../codec/internal.js';
 import { InputError } from '../shell/input.js';
 import { exitCodes } from '../shell/output.js';
-import { requireReplica, withStoppedNode } from '../../../node/server/new-cluster.js';
-import { rehearse } from '../../../node/reducer/checks/rehearsal.js';
+import { rehearse } from '../../../node/reducer/internal.js';
 
 export async function rehearseReducer(data: string, reducer: string): Promise<void> {
   const options = await optionsIn(reducer);

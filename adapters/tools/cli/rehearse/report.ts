@@ -1,9 +1,8 @@
 /** The text that `rehearse --app` prints. */
-import { maxSlowRecords } from '../../../data/app/admin/rehearsal.js';
-import type { MigrationReport, RecordOutcome, Sample } from '../../../data/app/admin/rehearsal.js';
-import { describeEffects } from '../../../data/app/data/trigger-effects.js';
-import { describeCounts } from '../../../data/app/leader/migrations/migration-progress.js';
-import { stripControlChars } from '../../../codec/text.js';
+import { maxSlowRecords } from '../../../data/app/admin/internal.js';
+import type { MigrationReport, RecordOutcome, Sample } from '../../../data/app/admin/internal.js';
+import { describeCounts, describeEffects } from '../../../data/app/internal.js';
+import { stripControlChars } from '../../../codec/internal.js';
 import { pathOf, recordCount } from '../app/text.js';
 
 const maxShownLength = 300;

@@ -3,15 +3,19 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
-import type { LogIndex } from '../../../../lib/position.js';
-import { BackupError, receiveBackup } from '../../../node/server/backup.js';
-import { maxAfterIndex } from '../../../node/server/start-position.js';
+import type { LogIndex } from '../../../../lib/index.js';
+import {
+  BackupError,
+  interruptible,
+  isStandardOutput,
+  isStream,
+  maxAfterIndex,
+  receiveBackup,
+} from '../../../node/server/internal.js';
 import type { ClientFlags } from '../shell/client-commands.js';
 import { client, tlsOf } from '../shell/client-commands.js';
 import { UsageError } from '../shell/input.js';
 import { announceWait } from '../shell/output.js';
-import { interruptible } from '../../../node/server/interrupt.js';
-import { isStandardOutput, isStream } from '../../../node/server/output-file.js';
 import { atHelp, fromHelp, parseMoment, parseSource } from '../past/flags.js';
 import type { NewClusterFlags } from './new-cluster.js';
 import { describe } from './new-cluster.js';

@@ -1,9 +1,9 @@
 /** Names a restored or recovered cluster, and says what it has and how to start it. */
 import { randomBytes } from 'node:crypto';
-import type { LogIndex, NodeId } from '../../../../lib/position.js';
-import { stripControlChars } from '../../../codec/text.js';
-import { maxNameLength } from '../../../network/network.js';
-import type { BackupHead } from '../../../node/server/backup.js';
+import type { LogIndex, NodeId } from '../../../../lib/index.js';
+import { stripControlChars } from '../../../codec/internal.js';
+import { maxNameLength } from '../../../network/internal.js';
+import type { BackupHead } from '../../../node/server/internal.js';
 import { UsageError } from '../shell/input.js';
 
 export interface NewClusterFlags {

@@ -1,8 +1,7 @@
 /** The timers, tasks and crons in the snapshot of an app. */
-import { timersTable } from '../../../data/app/data/layout.js';
-import type { Timer } from '../../../data/app/leader/commands/context.js';
-import { plainValues } from '../../../data/app/model/users.js';
-import { stripControlChars, table } from '../../../codec/text.js';
+import { plainValues, timersTable } from '../../../data/app/internal.js';
+import type { Timer } from '../../../data/app/internal.js';
+import { stripControlChars, table } from '../../../codec/internal.js';
 import type { Pieces } from '../../../node/replica/internal.js';
 import { scanSnapshot, valueOf, withPrefix } from '../../../data/store/internal.js';
 

@@ -3,19 +3,23 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
-import { uniqueNodes } from '../../../../lib/cluster-config.js';
+import { uniqueNodes } from '../../../../lib/index.js';
 import { isCommandOfApp, isSnapshotOfApp } from '../../../data/store/internal.js';
-import { unpackBatch } from '../../../node/replica/requests/command-log.js';
-import type { StoppedNode } from '../../../node/server/new-cluster.js';
-import { stripControlChars, table } from '../../../codec/text.js';
+import { unpackBatch } from '../../../node/replica/internal.js';
+import type { StoppedNode } from '../../../node/server/internal.js';
+import { stripControlChars, table } from '../../../codec/internal.js';
 import { InputError, UsageError } from '../shell/input.js';
-import { recordsFileName } from '../../../storage/disk/records-file.js';
-import { StoreError } from '../../../storage/store.js';
+import { recordsFileName } from '../../../storage/disk/internal.js';
+import { StoreError } from '../../../storage/index.js';
 import type { NewClusterFlags } from './new-cluster.js';
 import { heldText, nameOf, stepsOfApp, stepsOfStore } from './new-cluster.js';
-import { requireReplica, withStoppedNode } from '../../../node/server/new-cluster.js';
-import { isOfNodeWithPort, unprovenText } from '../../../node/server/folder-kind.js';
-import { planRecovery } from '../../../node/server/recovery.js';
+import {
+  isOfNodeWithPort,
+  planRecovery,
+  requireReplica,
+  unprovenText,
+  withStoppedNode,
+} from '../../../node/server/internal.js';
 
 export async function recover(
   flags: NewClusterFlags,

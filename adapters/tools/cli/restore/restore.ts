@@ -1,18 +1,21 @@
 /** Makes the folder of a new cluster from an archive, a backup or the folder of a stopped node. */
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { validateNodeId } from '../../../../lib/cluster-config.js';
-import type { NodeId } from '../../../../lib/position.js';
-import { withHold } from '../../../data/app/data/work.js';
+import { validateNodeId } from '../../../../lib/internal.js';
+import type { NodeId } from '../../../../lib/index.js';
+import { withHold } from '../../../data/app/internal.js';
 import type { Moment } from '../../../data/archive/internal.js';
-import { stripControlChars } from '../../../codec/text.js';
+import { stripControlChars } from '../../../codec/internal.js';
 import type { Pieces } from '../../../node/replica/internal.js';
-import { verifyBackup, withBackup } from '../../../node/server/backup.js';
-import { interruptible } from '../../../node/server/interrupt.js';
-import { clearInterrupted, writeNewCluster } from '../../../node/server/new-cluster.js';
-import type { SourcePosition } from '../../../node/server/start-position.js';
-import { isRecordsFile, removeRecordsFile } from '../../../storage/disk/records-file.js';
-import { isIncidental } from '../../../storage/disk/system.js';
+import {
+  clearInterrupted,
+  interruptible,
+  verifyBackup,
+  withBackup,
+  writeNewCluster,
+} from '../../../node/server/internal.js';
+import type { SourcePosition } from '../../../node/server/internal.js';
+import { isIncidental, isRecordsFile, removeRecordsFile } from '../../../storage/disk/internal.js';
 import { isSnapshotOfApp } from '../../../data/store/internal.js';
 import { InputError, UsageError } from '../shell/input.js';
 import { withPastOf } from '../past/flags.js';

@@ -2,20 +2,25 @@
 import { existsSync } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { origin } from '../../../../lib/position.js';
+import { origin } from '../../../../lib/index.js';
 import {
   hasReplicaMarks,
+  lockFolder,
   markAsCopy,
+  rejectUnmigrated,
   removeIdentities,
-} from '../../../storage/disk/copy-detection.js';
-import { rejectUnmigrated } from '../../../storage/disk/first-release.js';
-import { lockFolder } from '../../../storage/disk/folder-lock.js';
-import { syncFolder, writeLostPosition } from '../../../storage/disk/folder.js';
-import { removeRecordsFile } from '../../../storage/disk/records-file.js';
-import { StoreError } from '../../../storage/store.js';
-import type { FolderKind } from '../../../node/server/folder-kind.js';
-import { keepOldFiles, noData, withStoppedNode } from '../../../node/server/new-cluster.js';
-import { removeRecoveryPlan } from '../../../node/server/recovery.js';
+  removeRecordsFile,
+  syncFolder,
+  writeLostPosition,
+} from '../../../storage/disk/internal.js';
+import { StoreError } from '../../../storage/index.js';
+import type { FolderKind } from '../../../node/server/internal.js';
+import {
+  keepOldFiles,
+  noData,
+  removeRecoveryPlan,
+  withStoppedNode,
+} from '../../../node/server/internal.js';
 
 /**
  * Moves the files of a stopped node into a subfolder, and resolves with its path as `copy`. They

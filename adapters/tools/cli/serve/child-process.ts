@@ -1,6 +1,6 @@
 /** Runs child processes and restarts them when they end. */
-import type { NodeId } from '../../../../lib/position.js';
-import type { ControlRequest, ProcessState } from '../../../node/server/dashboard/protocol.js';
+import type { NodeId } from '../../../../lib/index.js';
+import type { ControlRequest, ProcessState } from '../../../node/server/internal.js';
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import {
@@ -17,7 +17,7 @@ import {
   takeUntil,
   timer,
 } from 'rxjs';
-import { hasJobControl } from '../../../storage/disk/system.js';
+import { hasJobControl } from '../../../storage/disk/internal.js';
 
 export type ChildEvent<Message> =
   | { readonly type: 'started'; readonly pid: number }

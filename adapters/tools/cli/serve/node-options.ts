@@ -2,15 +2,19 @@
 import { InvalidArgumentError } from 'commander';
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
-import type { Priority } from '../../../../lib/config.js';
-import { validateNodeId } from '../../../../lib/cluster-config.js';
-import type { NodeId } from '../../../../lib/position.js';
-import { maxVoters } from '../../../node/replica/protocol.js';
-import { isLoopback } from '../../../node/rpc/address.js';
-import { validateAllowedHost, validateAllowedOrigin } from '../../../node/server/access.js';
-import { parseAddress, validateAddress, validateNodeAddress } from '../../../node/server/listen.js';
+import type { NodeId, Priority } from '../../../../lib/index.js';
+import { validateNodeId } from '../../../../lib/internal.js';
+import { maxVoters } from '../../../node/replica/internal.js';
+import { isLoopback } from '../../../node/rpc/internal.js';
+import {
+  parseAddress,
+  validateAddress,
+  validateAllowedHost,
+  validateAllowedOrigin,
+  validateNodeAddress,
+} from '../../../node/server/internal.js';
 import { UsageError } from '../shell/input.js';
-import type { KeyValueNodeOptions } from '../../../data/key-value/server/node.js';
+import type { KeyValueNodeOptions } from '../../../data/key-value/server/internal.js';
 
 export type Members = Readonly<Record<NodeId, string>>;
 

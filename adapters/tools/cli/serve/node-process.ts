@@ -1,12 +1,14 @@
 /** Runs a node as a process: signals stop it, and it reports events as lines or IPC messages. */
 import { fromEvent, merge, ReplaySubject, take } from 'rxjs';
-import { patienceAdvice, patienceText } from '../../../clock/patience-warning.js';
-import type { KeyValueEvent, KeyValueNodeOptions } from '../../../data/key-value/server/node.js';
-import { runNode } from '../../../data/key-value/server/node.js';
-import { timingOf } from '../../../node/replica/timing.js';
-import { describeEvent } from '../../../node/server/events.js';
-import { timeoutOption } from '../../../node/server/monitoring/verdict.js';
-import { stripControlChars } from '../../../codec/text.js';
+import { patienceAdvice, patienceText } from '../../../clock/internal.js';
+import type {
+  KeyValueEvent,
+  KeyValueNodeOptions,
+} from '../../../data/key-value/server/internal.js';
+import { runNode } from '../../../data/key-value/server/internal.js';
+import { timingOf } from '../../../node/replica/internal.js';
+import { describeEvent, timeoutOption } from '../../../node/server/internal.js';
+import { stripControlChars } from '../../../codec/internal.js';
 
 /** Time limit of a graceful stop. */
 const stopMs = 1500;

@@ -9,12 +9,15 @@ import type { AddressInfo } from 'node:net';
 import { map } from 'rxjs';
 import * as v from 'valibot';
 import type { WebSocket } from 'ws';
-import { closeCode } from '../../../network/websocket/connection.js';
-import { acceptSockets } from '../../../network/websocket/upgrade.js';
-import type { ControlFrame } from '../../../node/server/dashboard/protocol.js';
-import { controlPath } from '../../../node/server/dashboard/protocol.js';
-import { clusterFile, pageFile } from '../../../node/server/dashboard/files.js';
-import { refusePage, sameSecret } from '../../../node/server/access.js';
+import { acceptSockets, closeCode } from '../../../network/websocket/internal.js';
+import type { ControlFrame } from '../../../node/server/internal.js';
+import {
+  clusterFile,
+  controlPath,
+  pageFile,
+  refusePage,
+  sameSecret,
+} from '../../../node/server/internal.js';
 import type { Processes } from './child-process.js';
 
 export interface PageServer {

@@ -19,12 +19,11 @@ import {
   tap,
   timer,
 } from 'rxjs';
-import { ConfigError } from '../../../../lib/config.js';
-import { counted } from '../../../codec/text.js';
-import type { RelayEvent } from '../../../node/relay/events.js';
-import type { RelayOptions } from '../../../node/relay/options.js';
-import { defaultLimits, defaultListen } from '../../../node/relay/options.js';
-import { isLoopback } from '../../../node/rpc/address.js';
+import { ConfigError } from '../../../../lib/index.js';
+import { counted } from '../../../codec/internal.js';
+import type { RelayEvent, RelayOptions } from '../../../node/relay/internal.js';
+import { defaultLimits, defaultListen } from '../../../node/relay/internal.js';
+import { isLoopback } from '../../../node/rpc/internal.js';
 import { UsageError } from '../shell/input.js';
 
 interface RelayFlags {

@@ -15,15 +15,15 @@ import {
   tap,
   timer,
 } from 'rxjs';
-import type { NodeId } from '../../../../lib/position.js';
-import { parseAddress } from '../../../node/server/listen.js';
-import { noSpace } from '../../../storage/disk/folder.js';
+import type { NodeId } from '../../../../lib/index.js';
+import { parseAddress } from '../../../node/server/internal.js';
+import { noSpace } from '../../../storage/disk/internal.js';
 import type { ChildEvent } from './child-process.js';
 import { child, Processes } from './child-process.js';
 import { pageServer } from './page-server.js';
 import { lineOf } from './node-process.js';
-import type { KeyValueEvent } from '../../../data/key-value/server/node.js';
-import { stripControlChars, table } from '../../../codec/text.js';
+import type { KeyValueEvent } from '../../../data/key-value/server/internal.js';
+import { stripControlChars, table } from '../../../codec/internal.js';
 
 export interface StartOptions {
   /** The program that has the command `node`. */

@@ -1,10 +1,14 @@
 /** Options and requests that the client commands share. */
-import { ClusterClient } from '../../../node/replica/cluster-client.js';
-import type { Dialer } from '../../../node/rpc/connection.js';
-import { distantConnectMs, nodeDialer, nodeTimeouts } from '../../../node/server/node-connection.js';
-import type { DialTls } from '../../../network/websocket/options.js';
+import { ClusterClient } from '../../../node/replica/internal.js';
+import type { Dialer } from '../../../node/rpc/internal.js';
+import {
+  distantConnectMs,
+  nodeDialer,
+  nodeTimeouts,
+  validateAddress,
+} from '../../../node/server/internal.js';
+import type { DialTls } from '../../../network/websocket/internal.js';
 import { Certificates } from '../../../node/server/security/certificates.js';
-import { validateAddress } from '../../../node/server/listen.js';
 import { UsageError } from './input.js';
 import { announceWait } from './output.js';
 import type { Command } from 'commander';

@@ -1,7 +1,7 @@
 /** Exit codes and messages of the client commands. */
 import { fstatSync, writeFileSync } from 'node:fs';
-import { stripControlChars, textOrBase64, toJson, wrapped } from '../../../codec/text.js';
-import type { Failure } from '../../../node/rpc/protocol.js';
+import { stripControlChars, textOrBase64, toJson, wrapped } from '../../../codec/internal.js';
+import type { Failure } from '../../../node/rpc/internal.js';
 
 export const exitCodes = { done: 0, refused: 1, usage: 2, unknown: 3 } as const;
 

@@ -1,6 +1,6 @@
 /** Lets root give files to the owner of a folder, who could point its names at any file. */
 import { closeSync, constants, fchownSync, fstatSync, openSync, realpathSync } from 'node:fs';
-import { hasProc } from '../../../storage/disk/system.js';
+import { hasProc } from '../../../storage/disk/internal.js';
 
 /** A path of the open folder that stays valid if a link to it changes. */
 export function stablePath(folder: string, fd: number): string {

@@ -3,9 +3,8 @@ import { randomBytes } from 'node:crypto';
 import { closeSync, fsyncSync, lstatSync, openSync, rmSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { DatabaseSync } from 'node:sqlite';
-import { interruptible } from '../../../node/server/interrupt.js';
-import { isStandardOutput } from '../../../node/server/output-file.js';
-import { fileMode, renameFile, syncFolder } from '../../../storage/disk/system.js';
+import { interruptible, isStandardOutput } from '../../../node/server/internal.js';
+import { fileMode, renameFile, syncFolder } from '../../../storage/disk/internal.js';
 import { UsageError } from '../shell/input.js';
 
 export type Cell = null | number | bigint | string | Uint8Array;

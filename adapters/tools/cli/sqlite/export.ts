@@ -1,13 +1,13 @@
 /** What `export --sqlite` does with the tables of an app, and with the keys of a store. */
 import type { DatabaseSync } from 'node:sqlite';
-import { fromTagged } from '../../../data/app/admin/record-text.js';
-import { timersTable } from '../../../data/app/data/layout.js';
+import { fromTagged } from '../../../data/app/admin/internal.js';
+import { timersTable } from '../../../data/app/internal.js';
 import { errorMessage } from '../../../errors.js';
 import type { RecordReader } from '../app/reader.js';
 import { recordCount } from '../app/text.js';
 import { UsageError } from '../shell/input.js';
-import type { JsonBytes } from '../keys/json.js';
-import { jsonBytes } from '../keys/json.js';
+import type { JsonBytes } from '../../../data/key-value/server/internal.js';
+import { jsonBytes } from '../../../data/key-value/server/internal.js';
 import { printNote } from '../past/flags.js';
 import { requireOutside } from '../past/output-path.js';
 import type { ReaderFlags } from '../past/readers.js';

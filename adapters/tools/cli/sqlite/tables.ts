@@ -1,6 +1,6 @@
 /** Writes records as rows. A column is added when its field first appears. */
 import type { DatabaseSync, StatementSync } from 'node:sqlite';
-import { recordText } from '../../../data/app/admin/record-text.js';
+import { recordText } from '../../../data/app/admin/internal.js';
 import type { Cell } from './database.js';
 
 /** SQLite allows 2,000 columns, but each one costs a byte and time in every row. */

@@ -2,8 +2,8 @@
 import { live } from 'lit/directives/live.js';
 import type { TemplateResult } from 'lit/html.js';
 import { html } from 'lit/html.js';
-import { leadersAt } from '../../../node/views/history.js';
-import { keyedList } from '../../../node/views/templates/keyed-list.js';
+import { leadersAt } from '../../../node/views/internal.js';
+import { keyedList } from '../../../node/views/templates/internal.js';
 import { read } from '../lab.js';
 import type { Operation } from '../run/plan.js';
 import { keyPattern, limits, nodesOf } from '../run/plan.js';

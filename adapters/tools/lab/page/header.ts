@@ -1,7 +1,7 @@
 /** The head of the page: the course, and ways to take a run away. */
 import type { TemplateResult } from 'lit/html.js';
 import { html, nothing } from 'lit/html.js';
-import { logo } from '../../../node/views/templates/time.js';
+import { logo } from '../../../node/views/templates/internal.js';
 import type { Run } from '../run/history.js';
 import { scenes } from '../scenes.js';
 import type { Model } from './model.js';

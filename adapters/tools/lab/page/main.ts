@@ -1,8 +1,11 @@
 /** The lab: the core of rxraft in a page, with a past that can be changed. */
 import { html, nothing, render } from 'lit/html.js';
-import { logsView } from '../../../node/views/templates/logs.js';
-import { storyView } from '../../../node/views/templates/story.js';
-import { diagramView, timeView } from '../../../node/views/templates/time.js';
+import {
+  diagramView,
+  logsView,
+  storyView,
+  timeView,
+} from '../../../node/views/templates/internal.js';
 import { isIncident, unpack } from '../incident.js';
 import { placeOf } from '../link.js';
 import { HarmSearch } from './harm-search.js';

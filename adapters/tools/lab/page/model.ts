@@ -8,11 +8,9 @@ import type { Operation, Plan, Step } from '../run/plan.js';
 import { limits, planFault, withoutInvalidSteps, withSteps } from '../run/plan.js';
 import { run } from '../run/run.js';
 import type { RecordedFiles } from '../excerpt.js';
-import { textOfMessage } from '../../../trace/turn-text.js';
-import type { MessageChange } from '../../../trace/replay.js';
-import { isRecording } from '../../../trace/replay.js';
-import { timeText } from '../../../node/views/history.js';
-import { Player } from '../../../node/views/player.js';
+import { isRecording, textOfMessage } from '../../../trace/internal.js';
+import type { MessageChange } from '../../../trace/internal.js';
+import { Player, timeText } from '../../../node/views/internal.js';
 import { recordedRun } from '../recording.js';
 import { scenes } from '../scenes.js';
 

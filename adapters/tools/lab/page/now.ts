@@ -1,13 +1,11 @@
 /** The cluster at the moment that is shown: who leads, the ring, and what clients were told. */
 import type { TemplateResult } from 'lit/html.js';
 import { html, nothing } from 'lit/html.js';
-import { isJointConsensus } from '../../../../lib/cluster-config.js';
-import { hasQuorum } from '../../../../lib/quorum.js';
-import { leadersAt, nodesAt } from '../../../node/views/history.js';
-import { formatShare, newestConfig } from '../../../node/views/majorities.js';
-import type { RingControls } from '../../../node/views/templates/ring.js';
-import { ringView } from '../../../node/views/templates/ring.js';
-import { keyedList } from '../../../node/views/templates/keyed-list.js';
+import { isJointConsensus } from '../../../../lib/index.js';
+import { hasQuorum } from '../../../../lib/internal.js';
+import { formatShare, leadersAt, newestConfig, nodesAt } from '../../../node/views/internal.js';
+import type { RingControls } from '../../../node/views/templates/internal.js';
+import { keyedList, ringView } from '../../../node/views/templates/internal.js';
 import type { ClientRequest, Run } from '../run/history.js';
 import { cutsAt, linkOf } from '../run/plan.js';
 import { controls } from './controls.js';

@@ -1,8 +1,8 @@
 /** The steps of the plan, as pills above the diagram. Dragging one changes the past. */
 import type { TemplateResult } from 'lit/html.js';
 import { html, nothing, svg } from 'lit/html.js';
-import { keyedList } from '../../../node/views/templates/keyed-list.js';
-import type { Scale } from '../../../node/views/templates/time.js';
+import { keyedList } from '../../../node/views/templates/internal.js';
+import type { Scale } from '../../../node/views/templates/internal.js';
 import type { Operation, Plan, Step, StepType } from '../run/plan.js';
 import { commandOf, groupsOf, limits, nodesOf } from '../run/plan.js';
 import type { Model } from './model.js';

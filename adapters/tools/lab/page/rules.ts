@@ -4,8 +4,8 @@
  */
 import type { TemplateResult } from 'lit/html.js';
 import { html, nothing } from 'lit/html.js';
-import { kinds } from '../../../node/views/message-kinds.js';
-import { kindIcon } from '../../../node/views/templates/time.js';
+import { kinds } from '../../../node/views/internal.js';
+import { kindIcon } from '../../../node/views/templates/internal.js';
 import type { Rule } from '../run/plan.js';
 import type { Model } from './model.js';
 

@@ -1,6 +1,6 @@
 /** Says why leaders change. It needs the whole history: a slow write can end after its effects. */
-import type { History, NodeView, RunEvent } from '../../../node/views/history.js';
-import { lastIndexOf, latest, nodesAt, sentBetween } from '../../../node/views/history.js';
+import type { History, NodeView, RunEvent } from '../../../node/views/internal.js';
+import { lastIndexOf, latest, nodesAt, sentBetween } from '../../../node/views/internal.js';
 import { sentences } from './sentences.js';
 
 /** Slower writes to the disk are reported. */

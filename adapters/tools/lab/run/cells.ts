@@ -1,8 +1,8 @@
 /** The log of a simulated node, as the views show it. */
 import type { LogEntry, LogView } from '../../../../lib/index.js';
 import { positionedEntries } from '../../../../lib/index.js';
-import type { LogCell, NodeView } from '../../../node/views/history.js';
-import { lastIndexOf } from '../../../node/views/history.js';
+import type { LogCell, NodeView } from '../../../node/views/internal.js';
+import { lastIndexOf } from '../../../node/views/internal.js';
 
 /** Reuses the cells of the last view if the log has only grown. */
 export function cellsOf(log: LogView<string>, last: NodeView | undefined): readonly LogCell[] {

@@ -1,5 +1,5 @@
 /** What must never happen, in words for users. `simulate` checks all invariants of Raft. */
-import type { LogCell } from '../../../node/views/history.js';
+import type { LogCell } from '../../../node/views/internal.js';
 import { commandOf } from './plan.js';
 
 interface Confirmed {

@@ -1,7 +1,6 @@
 /** What a run was: the history that the views show, and what the tests ask for. */
 import type { Message } from '../../../../lib/index.js';
-import type { History, Transmission } from '../../../node/views/history.js';
-import type { SnapshotMessage } from '../../../node/views/message-kinds.js';
+import type { History, SnapshotMessage, Transmission } from '../../../node/views/internal.js';
 import type { Plan } from './plan.js';
 
 export interface SentMessage extends Transmission {

@@ -1,8 +1,8 @@
 /** The network of the lab: each message takes 9 to 18 ms, and a cut link loses it. */
 import type { Message, Snapshot } from '../../../../lib/index.js';
 import type { VirtualTime } from '../../testing/simulation/node-time.js';
-import type { MessageSummary } from '../../../node/views/message-kinds.js';
-import { summaryOf } from '../../../node/views/message-kinds.js';
+import type { MessageSummary } from '../../../node/views/internal.js';
+import { summaryOf } from '../../../node/views/internal.js';
 import type { SentMessage } from './history.js';
 import type { LabInput, LabNode } from './node.js';
 import { linkOf, writeOf } from './plan.js';

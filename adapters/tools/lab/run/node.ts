@@ -11,7 +11,7 @@ import type {
 import { contains, isVoter, positionedEntries } from '../../../../lib/index.js';
 import { MemoryDisk } from '../../../storage/memory-store.js';
 import type { Job, VirtualTime } from '../../testing/simulation/node-time.js';
-import type { LogCell, NodeView, TimerStart } from '../../../node/views/history.js';
+import type { LogCell, NodeView, TimerStart } from '../../../node/views/internal.js';
 import { cellOf, cellsOf, replacedCells } from './cells.js';
 import type { Change } from './history.js';
 import type { Rule } from './plan.js';

@@ -12,7 +12,7 @@ import type {
   RequestVoteReply,
 } from '../../../../lib/index.js';
 import { comparePositions, Node } from '../../../../lib/index.js';
-import { advanceCommit } from '../../../../lib/commitment.js';
+import { advanceCommit } from '../../../../lib/internal.js';
 import type { Rule } from './plan.js';
 
 type LabInput = Input<string, string>;

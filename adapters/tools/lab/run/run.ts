@@ -3,14 +3,15 @@
  * time. Nothing in it depends on the clock or the machine, so a link or a test repeats it exactly.
  */
 import type { ClusterConfig, NodeId } from '../../../../lib/index.js';
-import { isVoter, noCluster } from '../../../../lib/cluster-config.js';
+import { isVoter } from '../../../../lib/index.js';
+import { noCluster } from '../../../../lib/internal.js';
 import { Random } from '../../testing/simulation/faults.js';
 import { VirtualTime } from '../../testing/simulation/node-time.js';
-import { sentBetween } from '../../../node/views/history.js';
+import { sentBetween } from '../../../node/views/internal.js';
 import { withCauses } from './causes.js';
 import { Checks } from './checks.js';
 import { Clients } from './clients.js';
-import type { RunEvent } from '../../../node/views/history.js';
+import type { RunEvent } from '../../../node/views/internal.js';
 import type { Run } from './history.js';
 import { changeMembers, leaderOf } from './members.js';
 import { LabNetwork } from './network.js';

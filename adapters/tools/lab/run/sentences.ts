@@ -1,9 +1,9 @@
 /** What happens, in sentences, each with the section of the Raft paper that says so. */
 import type { ClusterConfig, Refusal } from '../../../../lib/index.js';
 import { isJointConsensus, isVoter } from '../../../../lib/index.js';
-import { hasQuorum } from '../../../../lib/quorum.js';
-import type { Mark, RunEvent } from '../../../node/views/history.js';
-import { formatShare } from '../../../node/views/majorities.js';
+import { hasQuorum } from '../../../../lib/internal.js';
+import type { Mark, RunEvent } from '../../../node/views/internal.js';
+import { formatShare } from '../../../node/views/internal.js';
 
 export type Sentence = Pick<RunEvent, 'mark' | 'text' | 'section'>;
 

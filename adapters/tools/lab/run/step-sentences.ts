@@ -1,5 +1,6 @@
 /** What a step of a plan does to the cluster as it is at that moment, which may be nothing. */
-import { isMember, sameIds } from '../../../../lib/cluster-config.js';
+import { isMember } from '../../../../lib/index.js';
+import { sameIds } from '../../../../lib/internal.js';
 import type { LabNode } from './node.js';
 import type { Operation, StepType } from './plan.js';
 import { groupsOf, linksBetween } from './plan.js';

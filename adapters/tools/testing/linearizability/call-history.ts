@@ -1,5 +1,5 @@
 /** Records what clients ask of an asynchronous service, to find out whether it is linearizable. */
-import { isInstance } from '../../../../lib/brand.js';
+import { isInstance } from '../../../../lib/internal.js';
 import { errorMessage } from '../../../errors.js';
 import { checkHistory, describeFailure } from './checker.js';
 import type { Operation } from './history.js';

@@ -1,10 +1,9 @@
 /** An `AppCluster` with seeded faults. */
 import type { SchedulerLike } from 'rxjs';
 import { lastValueFrom, pipe } from 'rxjs';
-import type { NodeId } from '../../../../lib/position.js';
-import type { AppState } from '../../../data/app/data/app-state.js';
-import type { App } from '../../../data/app/model/define.js';
-import type { Sessions } from '../../../data/app/live/sessions.js';
+import type { NodeId } from '../../../../lib/index.js';
+import type { AppState, Sessions } from '../../../data/app/internal.js';
+import type { App } from '../../../data/app/index.js';
 import { duplication, latency, loss } from '../../../network/memory-network.js';
 import { AppCluster } from '../app-cluster.js';
 import type { Random } from './faults.js';

@@ -3,11 +3,10 @@
  */
 import type { SchedulerLike } from 'rxjs';
 import type { LogPosition } from '../../../../lib/index.js';
-import { immutableIn } from '../../../codec/immutable.js';
-import { seal, stateCodec, unseal } from '../../../codec/state-codec.js';
-import type { Codec } from '../../../codec/values.js';
-import { valueCodec } from '../../../codec/values.js';
-import type { Reducer } from '../../../state-machine/options.js';
+import { immutableIn, seal, unseal } from '../../../codec/internal.js';
+import { stateCodec, valueCodec } from '../../../codec/index.js';
+import type { Codec } from '../../../codec/index.js';
+import type { Reducer } from '../../../state-machine/internal.js';
 import type { StateMachine } from '../../../state-machine/state-machine.js';
 import { stateMachine } from '../../../state-machine/state-machine.js';
 import type { Random } from './faults.js';

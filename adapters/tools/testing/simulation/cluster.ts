@@ -2,7 +2,7 @@
 import type { SchedulerLike } from 'rxjs';
 import type { LogPosition } from '../../../../lib/index.js';
 import { raft } from '../../../../lib/index.js';
-import type { Store } from '../../../storage/store.js';
+import type { Store } from '../../../storage/index.js';
 import type { Application } from './application.js';
 import { ReplicatedApplication } from './application.js';
 import type { SimulatedMember } from './clients.js';

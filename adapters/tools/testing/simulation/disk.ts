@@ -4,19 +4,17 @@
  */
 import type { SchedulerLike } from 'rxjs';
 import { finalize, map, Observable } from 'rxjs';
-import type { HardState, StorageAction } from '../../../../lib/action.js';
-import type { Recovered } from '../../../../lib/config.js';
-import type { LogPosition } from '../../../../lib/position.js';
-import { byteCodec, valueCodec } from '../../../codec/values.js';
+import type { HardState, LogPosition, Recovered, StorageAction } from '../../../../lib/index.js';
+import { byteCodec, valueCodec } from '../../../codec/index.js';
 import {
   packEntries,
   packSnapshot,
   unpackEntries,
   unpackSnapshot,
-} from '../../../codec/entries.js';
-import { groupCommit } from '../../../storage/group-commit.js';
-import { MutableLog } from '../../../storage/mutable-log.js';
-import type { Store } from '../../../storage/store.js';
+} from '../../../codec/internal.js';
+import { groupCommit } from '../../../storage/index.js';
+import { MutableLog } from '../../../storage/internal.js';
+import type { Store } from '../../../storage/index.js';
 import { hashBytes } from './history.js';
 
 /** What `openStore` gets: which node's store to open, and the timing and faults of its disk. */

@@ -12,7 +12,7 @@ import {
   toDemoted,
   toJointConsensus,
 } from '../../../../lib/index.js';
-import { joiningVote } from '../../../../lib/stages.js';
+import { joiningVote } from '../../../../lib/internal.js';
 import type { Clients, SimulatedMember } from './clients.js';
 import { Disk } from './disk.js';
 import { Random } from './faults.js';

@@ -1,12 +1,9 @@
 /** A model of a network that encodes, drops, repeats, delays and reorders messages. */
 import type { OperatorFunction } from 'rxjs';
 import { Observable } from 'rxjs';
-import type { NetworkAction } from '../../../../lib/action.js';
-import type { NetworkInput } from '../../../../lib/input.js';
-import type { Message } from '../../../../lib/message.js';
-import { byteCodec } from '../../../codec/values.js';
-import { packSnapshot, unpackSnapshot } from '../../../codec/entries.js';
-import { messageCodec } from '../../../codec/messages.js';
+import type { Message, NetworkAction, NetworkInput } from '../../../../lib/index.js';
+import { byteCodec, messageCodec } from '../../../codec/index.js';
+import { packSnapshot, unpackSnapshot } from '../../../codec/internal.js';
 import { Random } from './faults.js';
 import { describeMessage, describeSnapshot } from './history.js';
 import { randomStreams, type World } from './world.js';

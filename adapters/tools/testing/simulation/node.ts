@@ -1,12 +1,16 @@
 /** One node of a simulated cluster, through all its crashes and restarts. */
 import type { OperatorFunction, SchedulerLike } from 'rxjs';
 import { map, Observable, pipe, Subject, Subscription, takeUntil } from 'rxjs';
-import type { LogPosition, RaftConfig, Recovered } from '../../../../lib/index.js';
+import type {
+  LogPosition,
+  RaftConfig,
+  Recovered,
+  StateMachineInput,
+} from '../../../../lib/index.js';
 import { ConfigError, loop } from '../../../../lib/index.js';
-import type { StateMachineInput } from '../../../../lib/input.js';
-import { clock } from '../../../clock/clock.js';
+import { clock } from '../../../clock/index.js';
 import type { StateMachine } from '../../../state-machine/state-machine.js';
-import type { Store } from '../../../storage/store.js';
+import type { Store } from '../../../storage/index.js';
 import type { SimulatedDiskOptions } from './disk.js';
 import { Random } from './faults.js';
 import { eventOfAction, eventOfInput } from './history.js';

@@ -2,7 +2,7 @@
  * The parameters of a run, drawn from its seed: durations, probabilities of faults, limits. They
  * differ much between runs, because some bugs need few faults, and some need many of one kind.
  */
-import type { Limits } from '../../../../lib/config.js';
+import type { Limits } from '../../../../lib/index.js';
 import type { FaultKind } from './faults.js';
 import { Random } from './faults.js';
 import { randomStreams } from './world.js';

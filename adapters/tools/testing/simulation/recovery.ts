@@ -4,10 +4,8 @@
  * disconnected, or able to send but not to receive.
  */
 import type { ClusterConfig } from '../../../../lib/index.js';
-import { noCluster } from '../../../../lib/cluster-config.js';
-import { defaultLimits } from '../../../../lib/config.js';
+import { defaultLimits, maxFactor, noCluster } from '../../../../lib/internal.js';
 import { isJointConsensus, isMember, uniqueNodes } from '../../../../lib/index.js';
-import { maxFactor } from '../../../../lib/patience.js';
 import { checkEqual } from '../check.js';
 import type { Clients, SimulatedMember } from './clients.js';
 import { Random } from './faults.js';

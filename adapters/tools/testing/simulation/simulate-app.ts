@@ -1,13 +1,9 @@
 /** Runs an app and its users under seeded faults, in virtual time. */
-import { ConfigError } from '../../../../lib/config.js';
-import type { Api, Calls, Target } from '../../../data/app/client/api.js';
-import { apiOf, targetOf } from '../../../data/app/client/api.js';
-import type { AppState } from '../../../data/app/data/app-state.js';
-import type { App } from '../../../data/app/model/define.js';
-import { isUnavailable, Refused } from '../../../data/app/wire/errors.js';
-import type { LocalApp, UserOf } from '../../../data/app/local.js';
-import { readOnce } from '../../../data/app/data/read.js';
-import type { ReadOnlyDatabase } from '../../../data/app/model/table.js';
+import { ConfigError } from '../../../../lib/index.js';
+import type { Api, AppState, Calls, LocalApp, Target, UserOf } from '../../../data/app/internal.js';
+import { apiOf, isUnavailable, readOnce, targetOf } from '../../../data/app/internal.js';
+import type { App, ReadOnlyDatabase } from '../../../data/app/index.js';
+import { Refused } from '../../../data/app/index.js';
 import { errorMessage } from '../../../errors.js';
 import type { AppWorld } from './app-faults.js';
 import { FaultyAppCluster } from './app-faults.js';

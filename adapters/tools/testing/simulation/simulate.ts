@@ -1,6 +1,6 @@
 /** Runs a simulated cluster from a seed: see `simulate`. */
-import type { Returning } from '../../../state-machine/options.js';
-import type { Store } from '../../../storage/store.js';
+import type { Returning } from '../../../state-machine/internal.js';
+import type { Store } from '../../../storage/index.js';
 import type { Application, Put, Registers } from './application.js';
 import { registers } from './application.js';
 import type { ClusterPlan } from './cluster.js';

@@ -9,7 +9,7 @@ import type { Subscription } from 'rxjs';
 import { map, NEVER, pipe, takeWhile } from 'rxjs';
 import type { RaftConfig } from '../../../../lib/index.js';
 import { ConfigError, loop, raft } from '../../../../lib/index.js';
-import { clock } from '../../../clock/clock.js';
+import { clock } from '../../../clock/index.js';
 import type { Disk } from './disk.js';
 import { diskStore } from './disk.js';
 import type { Random } from './faults.js';

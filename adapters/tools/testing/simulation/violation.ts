@@ -1,5 +1,5 @@
 /** A broken invariant: how to reproduce it, and its history as a diagram. */
-import { isInstance } from '../../../../lib/brand.js';
+import { isInstance } from '../../../../lib/internal.js';
 import type { HistoryLine } from './history.js';
 
 /** Options that reproduce a run: `simulate({ …options, ...violation.reproduction })`. */

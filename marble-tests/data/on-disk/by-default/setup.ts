@@ -12,10 +12,16 @@ import type * as Clusters from '../../../../adapters/tools/testing/memory-cluste
 
 Object.assign(pageLimits, { cacheBytes: 32 << 10, commitBytes: 256 << 10 });
 
-vi.mock('../../../../adapters/data/key-value/server/host.js', async (original): Promise<typeof Host> => {
-  const host = await original<typeof Host>();
-  return { ...host, storeSettingsOf: (given) => host.storeSettingsOf({ onDisk: true, ...given }) };
-});
+vi.mock(
+  '../../../../adapters/data/key-value/server/host.js',
+  async (original): Promise<typeof Host> => {
+    const host = await original<typeof Host>();
+    return {
+      ...host,
+      storeSettingsOf: (given) => host.storeSettingsOf({ onDisk: true, ...given }),
+    };
+  },
+);
 
 vi.mock('../../../../adapters/data/store/engine/ordered-map.js', async () => ({
   OrderedMap: (await import('./stand-ins.js')).CommittingRecords,

@@ -10,7 +10,11 @@ import { toNodeRequest, toStoreAnswer } from '../../../../adapters/data/key-valu
 import type { NodeAnswer, NodeRequest } from '../../../../adapters/node/replica/protocol.js';
 import { nodeProtocol } from '../../../../adapters/node/replica/protocol.js';
 import type { Operation, Range } from '../../../../adapters/data/store/internal.js';
-import { allKeys, encodeTransaction, withPrefix } from '../../../../adapters/data/store/internal.js';
+import {
+  allKeys,
+  encodeTransaction,
+  withPrefix,
+} from '../../../../adapters/data/store/internal.js';
 import type { PortClient, Seen } from './port-client.js';
 import { jsonOf } from './port-client.js';
 import type { TableName } from './vault.js';

@@ -1,12 +1,7 @@
 /** Reads one page of a table, in the order of its keys or of an index. */
-import type {
-  BrowseRequest,
-  Cursor,
-  Identity,
-  PageAnswer,
-  Sheet,
-} from '../../../../node/server/internal.js';
-import { includesRole } from '../../../../node/server/internal.js';
+import type { BrowseRequest, Cursor, PageAnswer, Sheet } from '../../../../node/server/internal.js';
+import type { Identity } from '../../../../node/rpc/internal.js';
+import { includes as includesRole } from '../../../../node/server/internal.js';
 import type { Key, Range, StoredRecord } from '../../../store/internal.js';
 import {
   allKeys,

@@ -1,5 +1,5 @@
 /** Records and timers as rows of short texts. */
-import { stripControlCharsInLines } from '../../../../codec/text.js';
+import { stripControlCharsInLines } from '../../../../codec/internal.js';
 import type { Sheet, SheetRow } from '../../../../node/server/internal.js';
 import type { StoredRecord } from '../../../store/internal.js';
 import { valueOf } from '../../../store/internal.js';

@@ -1,5 +1,5 @@
 /** Audits the requests that a dashboard repeats every second. */
-import type { Identity } from '../../../../node/server/internal.js';
+import type { Identity } from '../../../../node/rpc/internal.js';
 import type { Audit } from '../admin.js';
 
 const repeatMs = 60_000;

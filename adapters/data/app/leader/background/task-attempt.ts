@@ -1,9 +1,8 @@
 /** Runs the code of a task once. It is ordinary code of the host, and never stopped by force. */
 import type { ObservableInput, SchedulerLike } from 'rxjs';
 import { EMPTY, ignoreElements, Observable, observeOn, tap, throwError, timeout } from 'rxjs';
-import { cancellable } from '../../../../clock/cancellable.js';
-import { Slices } from '../../../store/slices.js';
-import { captureContext } from '../../../../clock/start-context.js';
+import { cancellable, captureContext } from '../../../../clock/internal.js';
+import { Slices } from '../../../store/internal.js';
 import type { Procedure } from '../../model/define.js';
 import { Refused } from '../../wire/errors.js';
 import { namesOf } from '../../model/procedures.js';

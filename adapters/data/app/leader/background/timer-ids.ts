@@ -4,7 +4,7 @@
  */
 // Version 2 has no CommonJS build, which the manual's configuration of Jest needs.
 import { sha256 } from '@noble/hashes/sha2.js';
-import { textCodec } from '../../../../codec/values.js';
+import { textCodec } from '../../../../codec/index.js';
 
 /** Makes the id of a timer. `call`: its input and its user, encoded. */
 export type NewId = (name: string, key: string | undefined, call: Uint8Array) => string;

@@ -3,7 +3,8 @@
  *
  * The leader answers the first calls of a batch, at least one.
  */
-import { DecodeError, packTemporary, unpack, unpackList } from '../../../../codec/message-pack.js';
+import { DecodeError } from '../../../../codec/index.js';
+import { packTemporary, unpack, unpackList } from '../../../../codec/internal.js';
 import { isCount } from '../../../../node/replica/internal.js';
 import type { Answer } from '../../wire/answer.js';
 import { decodeAnswer, encodeAnswer } from '../../wire/answer.js';

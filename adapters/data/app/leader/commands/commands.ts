@@ -1,7 +1,7 @@
 /** Runs the batch of a client on the leader: its first calls, in order, as one job. */
 import type { SchedulerLike } from 'rxjs';
-import type { Receiver } from '../../../../clock/virtual-time.js';
-import { textCodec } from '../../../../codec/values.js';
+import type { Receiver } from '../../../../clock/internal.js';
+import { textCodec } from '../../../../codec/index.js';
 import { Overloaded } from '../../../../errors.js';
 import type { Answer } from '../../wire/answer.js';
 import { failure } from '../../wire/answer.js';

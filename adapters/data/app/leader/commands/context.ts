@@ -1,5 +1,5 @@
 /** Runs the code of a command, and keeps the timers that it sets. */
-import { isDate } from '../../../../codec/realms.js';
+import { isDate } from '../../../../codec/internal.js';
 import type { Calendar } from '../../model/calendar.js';
 import { calendarOf, nextFiring } from '../../model/calendar.js';
 import { databaseOf, Table } from '../../data/database.js';

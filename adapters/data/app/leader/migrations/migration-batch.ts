@@ -2,7 +2,7 @@
  * Migrates the next records of a table. Each batch stores its progress in its own transaction, so
  * each record is migrated once. A batch that fails stores only its failure.
  */
-import type { TimeSlice } from '../../../store/slices.js';
+import type { TimeSlice } from '../../../store/internal.js';
 import { digestOf } from '../../../../node/replica/internal.js';
 import { keyOf, revisionOf, toBytes, withPrefix } from '../../../store/internal.js';
 import type { MigrationFailure, MigrationProgress, MigrationTally } from '../../data/indexes.js';

@@ -14,9 +14,8 @@ import {
   tap,
   timer,
 } from 'rxjs';
-import { TimeSlice } from '../../../store/slices.js';
+import { atDeadlines, TimeSlice } from '../../../store/internal.js';
 import type { NodeView } from '../../../../node/replica/internal.js';
-import { atDeadlines } from '../../../store/internal.js';
 import type { MigrationFailure, MigrationProgress } from '../../data/indexes.js';
 import type { TableLayout } from '../../data/layout.js';
 import { unreadinessOf } from '../../data/notices.js';

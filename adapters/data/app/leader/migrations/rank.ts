@@ -6,7 +6,7 @@
  */
 import type { Observable } from 'rxjs';
 import { distinctUntilChanged, map, merge, startWith, switchMap, timer } from 'rxjs';
-import { uniqueNodes } from '../../../../../lib/cluster-config.js';
+import { uniqueNodes } from '../../../../../lib/index.js';
 import type { NodeView, Rank } from '../../../../node/replica/internal.js';
 import { revisionAt, revisionOf } from '../../../store/internal.js';
 import type { AppState } from '../../data/app-state.js';

@@ -9,7 +9,7 @@
  */
 import { combineLatest, finalize } from 'rxjs';
 import type { Subscription } from 'rxjs';
-import type { Receiver } from '../../../../clock/virtual-time.js';
+import type { Receiver } from '../../../../clock/internal.js';
 import type { Key } from '../../../store/internal.js';
 import { decodeRecord } from '../../data/app-state.js';
 import { keyOfText, ownKeys } from '../../data/layout.js';

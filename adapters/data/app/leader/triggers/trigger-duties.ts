@@ -1,7 +1,7 @@
 /** The leader begins its triggers, and runs their passes. */
 import type { Observable } from 'rxjs';
 import { defer, filter, merge, startWith, switchMap, take, timer } from 'rxjs';
-import { uniqueNodes } from '../../../../../lib/cluster-config.js';
+import { uniqueNodes } from '../../../../../lib/index.js';
 import type { NodeView } from '../../../../node/replica/internal.js';
 import { atDeadlines } from '../../../store/internal.js';
 import type { TransactionPipeline } from '../pipeline.js';

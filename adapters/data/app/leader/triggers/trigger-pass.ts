@@ -4,11 +4,17 @@
  */
 import type { Observable } from 'rxjs';
 import { switchMap, timer } from 'rxjs';
-import { TimeSlice } from '../../../store/slices.js';
+import {
+  atDeadlines,
+  keyAfter,
+  keyOf,
+  TimeSlice,
+  valueOf,
+  withPrefix,
+} from '../../../store/internal.js';
 import { errorMessage } from '../../../../errors.js';
 import type { NodeView } from '../../../../node/replica/internal.js';
 import type { Key } from '../../../store/internal.js';
-import { atDeadlines, keyAfter, keyOf, valueOf, withPrefix } from '../../../store/internal.js';
 import type { TableLayout } from '../../data/layout.js';
 import { textOfKey } from '../../data/layout.js';
 import { decodeRow } from '../../data/rows.js';

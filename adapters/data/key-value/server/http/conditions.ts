@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import { NotApplied } from '../../../../errors.js';
-import type { RouteRequest } from '../../../../node/server/http.js';
+import type { RouteRequest } from '../../../../node/server/internal.js';
 import type { Condition } from '../../../store/internal.js';
 
 const entityTag = /(?:W\/)?"[\x21\x23-\x7e\x80-\xff]*"/g;

@@ -1,8 +1,7 @@
 /** Checks queries and headers. Each function throws a NotApplied or a ReplyError. */
 import { NotApplied } from '../../../../errors.js';
-import type { RouteRequest } from '../../../../node/server/http.js';
-import { errorReply } from '../../../../node/server/reply.js';
-import { decodePercent } from '../../../../node/server/request.js';
+import type { RouteRequest } from '../../../../node/server/internal.js';
+import { decodePercent, errorReply } from '../../../../node/server/internal.js';
 import { toKey } from '../../../store/internal.js';
 import { secondsToMs } from '../../input.js';
 import { ReplyError } from './store.js';

@@ -1,5 +1,5 @@
 /** Keys and values in JSON. */
-import type { Codec } from '../../../../codec/values.js';
+import type { Codec } from '../../../../codec/index.js';
 import { NotApplied } from '../../../../errors.js';
 import { TypedTransactions } from '../../typed-transactions.js';
 import type { Query } from './input.js';

@@ -1,8 +1,7 @@
 /** `/kv/KEY`: reads and changes one key. */
 import { NotApplied } from '../../../../errors.js';
-import type { RouteRequest } from '../../../../node/server/http.js';
-import type { Reply } from '../../../../node/server/reply.js';
-import { overloaded } from '../../../../node/server/reply.js';
+import type { Reply, RouteRequest } from '../../../../node/server/internal.js';
+import { overloaded } from '../../../../node/server/internal.js';
 import type { Condition, StoredEntry } from '../../../store/internal.js';
 import { toKey } from '../../../store/internal.js';
 import type { Request } from '../../protocol.js';

@@ -1,8 +1,7 @@
 /** `/leases`: grants, renews and ends leases. */
-import { randomInteger } from '../../../../node/replica/requests/command-log.js';
-import type { RouteRequest } from '../../../../node/server/http.js';
-import type { Reply } from '../../../../node/server/reply.js';
-import { jsonReply } from '../../../../node/server/reply.js';
+import { randomInteger } from '../../../../node/replica/internal.js';
+import type { Reply, RouteRequest } from '../../../../node/server/internal.js';
+import { jsonReply } from '../../../../node/server/internal.js';
 import { refuseConditions } from './conditions.js';
 import { allowOnly, ttlMsIn, wholeNumber } from './input.js';
 import type { ClientStore } from './store.js';

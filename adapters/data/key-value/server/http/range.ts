@@ -1,8 +1,7 @@
 /** `/kv/?prefix=…`: lists, counts and deletes a range of keys. */
-import { byteCodec } from '../../../../codec/values.js';
-import type { RouteRequest } from '../../../../node/server/http.js';
-import type { Reply } from '../../../../node/server/reply.js';
-import { errorReply, jsonReply, unknownStatus } from '../../../../node/server/reply.js';
+import { byteCodec } from '../../../../codec/index.js';
+import type { Reply, RouteRequest } from '../../../../node/server/internal.js';
+import { errorReply, jsonReply, unknownStatus } from '../../../../node/server/internal.js';
 import { requireBounds } from '../../input.js';
 import type { KeyRange, ListOptions } from '../../typed-transactions.js';
 import { refuseConditions } from './conditions.js';

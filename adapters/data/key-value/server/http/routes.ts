@@ -1,9 +1,8 @@
 /** The HTTP paths of the store. */
 import { NotApplied } from '../../../../errors.js';
-import type { Identity } from '../../../../node/rpc/identity.js';
-import type { Route, RouteRequest } from '../../../../node/server/http.js';
-import type { Reply } from '../../../../node/server/reply.js';
-import { errorReply, malformed } from '../../../../node/server/reply.js';
+import type { Identity } from '../../../../node/rpc/internal.js';
+import type { Reply, Route, RouteRequest } from '../../../../node/server/internal.js';
+import { errorReply, malformed } from '../../../../node/server/internal.js';
 import { maxValueBytes } from '../../../store/internal.js';
 import { TooLarge } from '../../input.js';
 import { maxJsonBytes } from '../../json-text.js';

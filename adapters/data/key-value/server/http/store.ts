@@ -1,10 +1,10 @@
 /** What the routes ask of the store, and the replies to its failures. */
-import type { RefusalReason } from '../../../../node/rpc/protocol.js';
-import type { Reply } from '../../../../node/server/reply.js';
-import { errorReply, retrySoon, unknownStatus } from '../../../../node/server/reply.js';
+import type { RefusalReason } from '../../../../node/rpc/internal.js';
+import type { Reply } from '../../../../node/server/internal.js';
+import { errorReply, retrySoon, unknownStatus } from '../../../../node/server/internal.js';
 import type { Operation, OperationResult } from '../../../store/internal.js';
 import type { Answer, Request, WatchRequest } from '../../protocol.js';
-import type { NodeAnswer } from '../../../../node/replica/protocol.js';
+import type { NodeAnswer } from '../../../../node/replica/internal.js';
 
 /** The store, with the rights of one client. */
 export interface ClientStore {

@@ -1,11 +1,9 @@
 /** `POST /txn`: a transaction as JSON. */
 import { errorMessage, NotApplied } from '../../../../errors.js';
-import type { RouteRequest } from '../../../../node/server/http.js';
-import type { Reply } from '../../../../node/server/reply.js';
-import { jsonReply } from '../../../../node/server/reply.js';
+import type { Reply, RouteRequest } from '../../../../node/server/internal.js';
+import { jsonReply, textOf } from '../../../../node/server/internal.js';
 import { isReadOnly } from '../../../store/internal.js';
 import { TooLarge } from '../../input.js';
-import { textOf } from '../../../../node/server/file-text.js';
 import { parseJson } from '../../json-text.js';
 import type { TransactionRequest } from '../../typed-transactions.js';
 import { refuseConditions } from './conditions.js';

@@ -1,10 +1,8 @@
 /** `?watch`: the changes of a key or a prefix, as server-sent events. */
-import type { Codec } from '../../../../codec/values.js';
+import type { Codec } from '../../../../codec/index.js';
 import { errorMessage } from '../../../../errors.js';
-import type { NodeAnswer } from '../../../../node/replica/protocol.js';
-import type { ServerEvent } from '../../../../node/server/event-stream.js';
-import type { RouteRequest } from '../../../../node/server/http.js';
-import type { Reply } from '../../../../node/server/reply.js';
+import type { NodeAnswer } from '../../../../node/replica/internal.js';
+import type { Reply, RouteRequest, ServerEvent } from '../../../../node/server/internal.js';
 import type { KeyChange } from '../../../store/internal.js';
 import { revisionAt } from '../../../store/internal.js';
 import type { Watched } from '../../client-types.js';

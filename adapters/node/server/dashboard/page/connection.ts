@@ -1,5 +1,5 @@
 /** WebSocket connections of the page, which reconnect: to a node, and to `rxraft start`. */
-import type { NodeId } from '../../../../../lib/position.js';
+import type { NodeId } from '../../../../../lib/index.js';
 import type { ControlFrame, ControlRequest, DashboardFrame } from '../protocol.js';
 import { controlPath, dashboardPath, dashboardProtocol } from '../protocol.js';
 import type { DashboardRequest } from '../requests.js';

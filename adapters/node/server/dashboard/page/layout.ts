@@ -2,7 +2,7 @@
 import { guard } from 'lit/directives/guard.js';
 import type { TemplateResult } from 'lit/html.js';
 import { html, nothing } from 'lit/html.js';
-import { uniqueNodes } from '../../../../../lib/cluster-config.js';
+import { uniqueNodes } from '../../../../../lib/index.js';
 import { leadersAt, nodesAt, timeText } from '../../../views/history.js';
 import { logsView } from '../../../views/templates/logs.js';
 import { ringView } from '../../../views/templates/ring.js';

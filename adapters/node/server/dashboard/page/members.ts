@@ -1,7 +1,7 @@
 /** The connections to all members. The page follows the members that the leader reports. */
 import type { BehaviorSubject, Observable } from 'rxjs';
 import { endWith, filter, mergeMap, pairwise, share, startWith, takeUntil, tap } from 'rxjs';
-import type { NodeId } from '../../../../../lib/position.js';
+import type { NodeId } from '../../../../../lib/index.js';
 import type { ConnectionOptions, ConnectionEvent } from './connection.js';
 import { connectToNode } from './connection.js';
 import type { Model } from './model.js';

@@ -1,7 +1,6 @@
 /** What the page knows of the cluster: the last status of each node, and what has happened. */
-import { noCluster } from '../../../../../lib/cluster-config.js';
-import type { NodeId } from '../../../../../lib/position.js';
-import { hasQuorum } from '../../../../../lib/quorum.js';
+import { hasQuorum, noCluster } from '../../../../../lib/internal.js';
+import type { NodeId } from '../../../../../lib/index.js';
 import { FollowedHistory } from '../../../rpc/followed-history.js';
 import type { ControlFrame, DashboardFrame, StatusFrame } from '../protocol.js';
 import type { ConnectionEvent, Send } from './connection.js';

@@ -15,7 +15,7 @@ import {
   take,
   timer,
 } from 'rxjs';
-import { ofType } from '../../../../../lib/selectors.js';
+import { ofType } from '../../../../../lib/index.js';
 import type { DashboardFrame } from '../protocol.js';
 import { maxAppFrameBytes, maxRequestBytes } from '../protocol.js';
 import type { AppRequest, PageAnswer, PageRequest } from '../requests.js';

@@ -3,8 +3,9 @@
  * the offset of that clock from the fastest frame of the node, so two nodes can be off against each
  * other by the latency of a frame. A message without a report of its arrival counts as lost.
  */
-import { isVoter, noCluster } from '../../../../../lib/cluster-config.js';
-import type { NodeId } from '../../../../../lib/position.js';
+import { isVoter } from '../../../../../lib/index.js';
+import { noCluster } from '../../../../../lib/internal.js';
+import type { NodeId } from '../../../../../lib/index.js';
 import type { History, LogCell, NodeView, RunEvent, Transmission } from '../../../views/history.js';
 import { latest, leadersAt, nodesAt } from '../../../views/history.js';
 import type { DashboardEvent, MessagesSeen, StatusFrame } from '../protocol.js';

@@ -6,7 +6,7 @@ import type {
   Snapshot,
   StorageAction,
 } from '../../../../../lib/index.js';
-import { joiningVote } from '../../../../../lib/stages.js';
+import { joiningVote } from '../../../../../lib/internal.js';
 import type { ModelEntry } from './model-log.js';
 import { modelEntries, ModelLog } from './model-log.js';
 

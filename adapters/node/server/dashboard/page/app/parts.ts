@@ -3,7 +3,7 @@ import { live } from 'lit/directives/live.js';
 import { repeat } from 'lit/directives/repeat.js';
 import type { TemplateResult } from 'lit/html.js';
 import { html, nothing } from 'lit/html.js';
-import { toJson, toText } from '../../../../../codec/text.js';
+import { toJson, toText } from '../../../../../codec/internal.js';
 import type { SheetRow } from '../../protocol.js';
 import { timersName } from '../../protocol.js';
 import type { Outcome } from '../requests.js';
