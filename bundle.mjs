@@ -63,10 +63,35 @@ await bundle(
 // The manual names this path, for process managers.
 cpSync('dist/adapters/tools/cli/main.js', 'dist/adapters/cli/main.js');
 
+/** The path of the file from which an `internal.js` takes a name, for an importer in `folder`. */
+function sourceOf(name, door, folder) {
+  const text = readFileSync(join(folder, door.replace(/js$/, 'd.ts')), 'utf8');
+  const [, source] = new RegExp(`^export.* ${name}[, ].*from '(.+)'`, 'm').exec(text);
+  return `${dirname(door)}/${source.replace(/^\.\//, '')}`;
+}
+
+/** An `internal.js` would lead a user's compiler to a whole folder, and to the types of `ws`. */
+function withoutDoors(file) {
+  const from = (name, door) => sourceOf(name, door, dirname(file));
+  const lines = (_, head, names, door) =>
+    names
+      .split(', ')
+      .map((each) => `${head}{ ${each} } from '${from(/(?:type )?(\w+)/.exec(each)[1], door)}';`)
+      .join('\n');
+  return readFileSync(file, 'utf8')
+    .replace(/^(.*){ (.+) } from '(.+\/internal\.js)';/gm, lines)
+    .replace(
+      /import\(["']([\w./-]+\/internal\.js)["']\)\.(\w+)/g,
+      (_, door, name) => `import('${from(name, door)}').${name}`,
+    );
+}
+
 // Only the declarations that an import path reaches stay.
 const reached = new Set(targets.map(({ types }) => join(types)));
 for (const file of reached) {
-  for (const { fileName } of ts.preProcessFile(readFileSync(file, 'utf8')).importedFiles) {
+  const text = withoutDoors(file);
+  writeFileSync(file, text);
+  for (const { fileName } of ts.preProcessFile(text).importedFiles) {
     if (fileName.startsWith('.')) reached.add(join(dirname(file), fileName.replace(/js$/, 'd.ts')));
   }
 }

@@ -123,6 +123,7 @@ describe('the package', () => {
     const modules = built.filter((path) => !/^dist\/bundles\/|\.d\.ts$/.test(path));
     expect(modules).toEqual(['dist/adapters/cli/main.js']);
     expect(built).not.toContain('dist/adapters/tools/cli/main.d.ts');
+    expect(built.filter((path) => path.endsWith('/internal.d.ts'))).toEqual([]);
     expect(built.filter((path) => read(path).includes('//# sourceMappingURL'))).toEqual([]);
   });
 
