@@ -44,9 +44,15 @@ it('README.md fits on one page', () => {
   expect(read('README.md').split('\n').length).toBeLessThan(135);
 });
 
-it('the manual has at most 60,000 words, with the README and the changelog', () => {
+it('the manual has at most 52,000 words, with the README and the changelog', () => {
   const text = ['README.md', 'CHANGELOG.md', ...manual].map(read).join('\n');
-  expect(text.match(/\S+/g)?.length).toBeLessThanOrEqual(60_000);
+  expect(text.match(/\S+/g)?.length).toBeLessThanOrEqual(52_000);
+});
+
+it('the picture of adapters/README.md has each name of that folder', () => {
+  const [, picture = ''] = /```text\n([^]*?)```/.exec(read('adapters/README.md')) ?? [];
+  const names = readdirSync(join(root, 'adapters')).filter((name) => name !== 'README.md');
+  expect(picture.match(/[\w-]+(?=\/)|[\w-]+\.ts/g)?.sort()).toEqual(names.sort());
 });
 
 it('the index links to each page of the manual', () => {
