@@ -4,13 +4,15 @@
  * `replica` brings a disk and a port, for Node.
  */
 import { ConfigError } from '../../../lib/config.js';
+import { warnOfPromise } from '../../clock/diagram-promises.js';
 import { clientExtensions } from '../replica/extensions.js';
 import type { Returning } from '../../state-machine/options.js';
 import { checkActivation } from './activation-check.js';
+import { reducerMachine } from './machine.js';
 import type { CustomReplica, CustomReplicaOptions } from './options.js';
 import { startCustomReplica } from './start-custom.js';
 import { withInlineSnapshot } from './state/first-snapshot.js';
-import { withStreams } from './streams.js';
+import { ReplicaStreams } from './streams.js';
 
 export { ConfigError } from '../../../lib/config.js';
 export {
@@ -70,8 +72,20 @@ export function customReplica<
     throw new ConfigError('streams', "it must be network.streams of one of rxraft's networks");
   }
   const duties = checkActivation(options);
+  for (const name of ['initialVoters', 'store', 'network'] as const) {
+    if (options[name] === undefined) throw new ConfigError(name, 'it is missing');
+  }
+  const { store } = options;
+  if (!('storage' in Object(store) || 'then' in Object(store))) {
+    throw new ConfigError(
+      'store',
+      'it must be a whole store such as memoryStore(), or its promise',
+    );
+  }
+  warnOfPromise(store, 'the option store', 'pass a memoryStore()');
+  const machine = reducerMachine<State, Command, Result | Returned['result']>(options);
+  const streams = new ReplicaStreams(machine);
   const all = { ...options, extensions: clientExtensions, duties, convert: withInlineSnapshot };
-  return withStreams((Kind, onStarted) =>
-    startCustomReplica<State, Command, Result | Returned['result']>(all, Kind, onStarted),
-  );
+  const started = startCustomReplica(all, machine);
+  return Object.assign(streams.createReplica(started), { requests: started.node });
 }

@@ -32,7 +32,7 @@ export interface Place<Command, Result> {
 /** What a fork needs of a `ReducerMachine`. */
 interface Original<Command, Result> extends Place<Command, Result> {
   readonly check: CommandCheck;
-  readonly showsEachState: boolean;
+  readonly listener: { readonly readsEachState: boolean } | undefined;
   decode(bytes: Uint8Array): Command;
   evaluate(
     place: Place<Command, Result>,
@@ -89,7 +89,7 @@ export class ReducerFork<Command, Result> implements MachineFork {
     const { outcomes } = this;
     this.outcomes = [];
     this.last = null;
-    if (!areWanted || this.original.showsEachState) return undefined;
+    if (!areWanted || this.original.listener?.readsEachState) return undefined;
     outcomes.forEach((outcome) => 'state' in outcome && (outcome.state = this.versions.state));
     return outcomes;
   }

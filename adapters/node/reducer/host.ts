@@ -2,20 +2,18 @@
 import { ConfigError } from '../../../lib/config.js';
 import { isPromise } from '../../codec/realms.js';
 import type { NodeRequest } from '../replica/protocol.js';
-import type { StartedNode } from '../replica/replica-node.js';
 import type { Identity } from '../rpc/identity.js';
 import { HostedNode } from '../server/host.js';
 import type { ProgramOptions } from '../server/program-options.js';
 import { hostOptionsOf } from '../server/program-options.js';
-import { replicaOn } from './handle.js';
-import type { ReducerMachine } from './machine.js';
 import { reducerMachine } from './machine.js';
 import { heapLimit } from '../../state-machine/memory/heap-admission.js';
 import { sharedStateSize } from '../../state-machine/memory/heap.js';
 import type { Authorize } from '../server/security/rights.js';
 import { kindOf } from '../replica/protocol.js';
 import { VoterHeap } from './memory/voter-heap.js';
-import type { ReducerOptions, Replica, AddedName } from './options.js';
+import type { ReducerOptions, Replica } from './options.js';
+import { ReplicaStreams } from './streams.js';
 
 /** What a client may ask of a replica. */
 export type ClientRequest<Command> =
@@ -51,9 +49,7 @@ export interface ReplicaOptions<State, Command, Result>
 /** Throws a ConfigError. */
 export function hostReplica<State, Command, Result>(
   options: ReplicaOptions<State, Command, Result>,
-  Kind?: typeof ReducerMachine,
-  onStarted?: (started: StartedNode) => void,
-): Omit<Replica<State, Command, Result>, AddedName> {
+): Replica<State, Command, Result> {
   const { cluster = 'replica', maxStateBytes } = options;
   if (Reflect.get(options, 'onDisk') !== undefined) {
     const text = 'the state of a reducer is in memory: remove it, or use startApp or keyValueNode';
@@ -69,7 +65,8 @@ export function hostReplica<State, Command, Result>(
     (): unknown => machine.versions.state,
   );
   const memory = { heap, capacity: heap, shrinksState: options.shrinksState };
-  const machine = reducerMachine(options, heapLimit(memory), Kind);
+  const machine = reducerMachine(options, heapLimit(memory));
+  const streams = new ReplicaStreams(machine);
   const { codecs } = machine;
   sharedStateSize().track(machine);
   const hostOptions = {
@@ -87,9 +84,7 @@ export function hostReplica<State, Command, Result>(
       },
     },
   };
-  const started = new HostedNode(hostOptions, machine);
-  onStarted?.(started);
-  return replicaOn(started, machine);
+  return streams.createReplica(new HostedNode(hostOptions, machine));
 }
 
 function authorizer<Command>(

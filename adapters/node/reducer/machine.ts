@@ -1,5 +1,6 @@
 /** The user's reducer as a machine. */
-import { filter, take } from 'rxjs';
+import type { Observable } from 'rxjs';
+import { EMPTY, filter, take } from 'rxjs';
 import { ConfigError } from '../../../lib/config.js';
 import type { Receiver } from '../../clock/virtual-time.js';
 import { checksumOf, crc32 } from '../../codec/checksum.js';
@@ -46,6 +47,22 @@ import type { Accept, Outcome, Place, Reduce } from './fork.js';
 import { ReducerFork } from './fork.js';
 import { VersionSwitch } from './version-switch.js';
 
+/** Gets the commands that a `ReducerMachine` applies, for `applied$`. */
+export interface ReducerListener<Command, Result> {
+  /** True: `onApplied` reads the state, so the leader can't skip the states within an entry. */
+  readonly readsEachState: boolean;
+  /** Called when the node starts. The node subscribes to the result as a duty. */
+  start(node: NodeView): Observable<never>;
+  /** Returns whether the listener needs the outcome of this command. */
+  beforeCommand(at: CommandPosition): boolean;
+  onApplied(command: Command, result: Result, at: CommandPosition): void;
+  onFailed?(command: Command, error: unknown, at: CommandPosition): void;
+  /** A command was not reported, because a codec or the listener has thrown. */
+  onGap(): void;
+  /** A snapshot has replaced the state. */
+  onRestored(): void;
+}
+
 /**
  * A reducer over a state that it never changes in place: snapshots are written while it works. The
  * state is frozen, so that a change in place fails at once.
@@ -63,8 +80,8 @@ export class ReducerMachine<State, Command, Result> implements Machine {
   };
   private readonly immutable: ImmutableCollection | null;
   readonly check = new CommandCheck();
-  /** True: `apply` of a subclass shows the state after each command. */
-  readonly showsEachState: boolean = false;
+  /** Set it before the node starts. */
+  listener: ReducerListener<Command, Result> | undefined;
   private readonly slowReducer: SlowReducerWarning;
   private readonly admission: HeapAdmission<Command> | null;
   private readonly memory: StateMemory<Command> | null;
@@ -115,6 +132,37 @@ export class ReducerMachine<State, Command, Result> implements Machine {
     bytes: Uint8Array,
     at: CommandPosition,
     requestId: RequestId | null = null,
+    tried?: TriedCommand,
+    kept?: unknown,
+  ): Applied {
+    const { listener } = this;
+    if (!listener?.beforeCommand(at)) return this.change(bytes, at, requestId, tried, kept);
+    const { commands, results } = this.codecs;
+    try {
+      const applied = this.change(bytes, at, requestId, tried, kept);
+      this.report(() =>
+        listener.onApplied(commands.decode(bytes), results.decode(applied.result), at),
+      );
+      return applied;
+    } catch (error) {
+      this.report(() => listener.onFailed?.(commands.decode(bytes), error, at));
+      throw error;
+    }
+  }
+
+  /** Never throws: a listener must not make a command fail on this node only. */
+  private report(notify: () => void): void {
+    try {
+      notify();
+    } catch {
+      this.listener?.onGap();
+    }
+  }
+
+  private change(
+    bytes: Uint8Array,
+    at: CommandPosition,
+    requestId: RequestId | null,
     tried?: TriedCommand,
     kept?: unknown,
   ): Applied {
@@ -205,6 +253,7 @@ export class ReducerMachine<State, Command, Result> implements Machine {
   }
 
   start(node: NodeView): Service {
+    const listening$ = this.listener?.start(node) ?? EMPTY;
     const versionSwitch = new VersionSwitch(node, this.versions, (text) => this.warn(text));
     const write: Service['write'] = (request, receiver) => {
       const admitted = this.admit(request.command, receiver);
@@ -221,6 +270,7 @@ export class ReducerMachine<State, Command, Result> implements Machine {
       duties: [
         () => versionSwitch.run(),
         () => onEach(replayed$, () => this.memory?.heap.onLoaded?.()),
+        () => listening$,
       ],
     };
   }
@@ -251,13 +301,14 @@ export class ReducerMachine<State, Command, Result> implements Machine {
 
   async restore(pieces: Pieces, version: number): Promise<() => void> {
     this.versions.require(version);
-    if (version === 0) return () => undefined;
+    if (version === 0) return () => this.listener?.onRestored();
     const { immutable, codecs } = this;
     const state = await decodeState(pieces, { immutable }, codecs.states);
     this.versions.requireReadable(state, version);
     return () => {
       this.versions.replace(state, version);
       this.memory?.heap.onLoaded?.();
+      this.listener?.onRestored();
     };
   }
 
@@ -301,15 +352,14 @@ export class ReducerMachine<State, Command, Result> implements Machine {
   }
 }
 
-/** Throws a ConfigError. `Kind`: a subclass that reports its commands. */
+/** Throws a ConfigError. */
 export function reducerMachine<State, Command, Result>(
   options: ReducerOptions<State, Command, Result>,
   limit: HeapLimit<Command> | null = null,
-  Kind: typeof ReducerMachine = ReducerMachine,
 ): ReducerMachine<State, Command, Result> {
   const { onWarning = (text) => console.warn(`rxraft: ${text}`) } = options;
   try {
-    const machine = new Kind(options, codecsOf(options.codecs), onWarning, limit);
+    const machine = new ReducerMachine(options, codecsOf(options.codecs), onWarning, limit);
     const [own, migrated] = [options.initialState, machine.state].map((state) =>
       checksumOf(machine.piecesOf(state, 'all')),
     );

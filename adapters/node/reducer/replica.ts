@@ -3,7 +3,6 @@ import type { Returning } from '../../state-machine/options.js';
 import type { ReplicaOptions } from './host.js';
 import { hostReplica } from './host.js';
 import type { Replica } from './options.js';
-import { withStreams } from './streams.js';
 
 export { ConfigError } from '../../../lib/config.js';
 export {
@@ -75,7 +74,5 @@ export function replica<
   options: ReplicaOptions<State, Command, Result | Returned['result']> &
     Returning<State, Command, Returned>,
 ): Replica<State, Command, Result | Returned['result']> {
-  return withStreams((Kind, onStarted) =>
-    hostReplica<State, Command, Result | Returned['result']>(options, Kind, onStarted),
-  );
+  return hostReplica<State, Command, Result | Returned['result']>(options);
 }

@@ -2,7 +2,6 @@
 import type { Observable } from 'rxjs';
 import { filter, identity, map, merge, noop, take } from 'rxjs';
 import { ConfigError } from '../../../lib/config.js';
-import { warnOfPromise } from '../../clock/diagram-promises.js';
 import type { CustomNodeOptions } from '../replica/custom-node.js';
 import { startCustomNode } from '../replica/custom-node.js';
 import { onEach } from '../replica/duties/duty.js';
@@ -10,11 +9,9 @@ import { notMemberNotice } from '../replica/duties/membership-check.js';
 import type { NodeView } from '../replica/node-view.js';
 import type { StartedNode } from '../replica/replica-node.js';
 import type { Store } from '../../storage/store.js';
-import { replicaOn } from './handle.js';
 import type { ReducerMachine } from './machine.js';
-import type { CustomReplica, CustomReplicaOptions, AddedName } from './options.js';
+import type { CustomReplicaOptions } from './options.js';
 import type { withInlineSnapshot } from './state/first-snapshot.js';
-import { reducerMachine } from './machine.js';
 import { ofType } from '../../../lib/selectors.js';
 
 type ByteStore = Store<Uint8Array, Uint8Array>;
@@ -26,23 +23,11 @@ export function startCustomReplica<State, Command, Result>(
       /** Converts the oldest format of snapshots, which no room has written. */
       readonly convert?: typeof withInlineSnapshot;
     },
-  Kind?: typeof ReducerMachine,
-  onStarted?: (started: StartedNode) => void,
-): Omit<CustomReplica<State, Command, Result>, AddedName> {
-  for (const name of ['initialVoters', 'store', 'network'] as const) {
-    if (options[name] === undefined) throw new ConfigError(name, 'it is missing');
-  }
+  machine: ReducerMachine<State, Command, Result>,
+): StartedNode {
   const { store, convert = identity } = options;
-  if (!('storage' in Object(store) || 'then' in Object(store))) {
-    throw new ConfigError(
-      'store',
-      'it must be a whole store such as memoryStore(), or its promise',
-    );
-  }
-  warnOfPromise(store, 'the option store', 'pass a memoryStore()');
   const open = (given: ByteStore): ByteStore => readable(given, convert);
-  const machine = reducerMachine(options, null, Kind);
-  const started = startCustomNode({
+  return startCustomNode({
     ...options,
     machine,
     store: () => ('storage' in store ? open(store) : store.then(open)),
@@ -51,9 +36,6 @@ export function startCustomReplica<State, Command, Result>(
       ...(options.duties ?? []),
     ],
   });
-  onStarted?.(started);
-  // A spread would read `state` once, instead of copying its getter.
-  return Object.assign(replicaOn(started, machine), { requests: started.node });
 }
 
 /** Closes a store with the data of a `stateMachine` or a `replica()`, and throws a ConfigError. */

@@ -1,57 +1,43 @@
 /** `applied$` and `action$` of a replica. A room has its own, so its page lacks this file. */
+import type { Observable } from 'rxjs';
 import { merge, noop, Subject } from 'rxjs';
 import type { Action } from '../../../lib/action.js';
-import { ensure } from '../../../lib/invariant.js';
 import { shareNode } from '../../../lib/selectors.js';
 import { onEach } from '../replica/duties/duty.js';
-import type { Applied, Machine, Pieces, Service } from '../replica/machine.js';
 import type { NodeView } from '../replica/node-view.js';
 import { operationsOf } from '../replica/operations.js';
 import type { StartedNode } from '../replica/replica-node.js';
 import type { StatusTracker } from '../replica/status.js';
 import { AppliedEvents } from '../../state-machine/applied-events.js';
 import type { CommandPosition } from '../../state-machine/options.js';
-import { ReducerMachine } from './machine.js';
-import type { Replica, AddedName } from './options.js';
+import { replicaOn } from './handle.js';
+import type { ReducerListener, ReducerMachine } from './machine.js';
+import type { Replica } from './options.js';
 
-type Streams<State, Command, Result> = Pick<
-  Replica<State, Command, Result>,
-  'applied$' | 'action$'
->;
-
-/** Starts a replica whose `Kind` of machine reports to its streams, and adds its operations. */
-export function withStreams<
-  State,
-  Command,
-  Result,
-  Handle extends Omit<Replica<State, Command, Result>, AddedName>,
->(
-  start: (Kind: typeof ReducerMachine, onStarted: (started: StartedNode) => void) => Handle,
-): Handle & Pick<Replica<State, Command, Result>, AddedName> {
-  let started!: StartedNode;
-  const replica = start(ObservedMachine, (node) => (started = node));
-  const { machine } = started.node.options;
-  ensure(machine instanceof ObservedMachine, () => 'the node runs another kind of machine');
-  const streams = machine.streamsOf(started) as Streams<State, Command, Result>;
-  // A spread would read `state` once, instead of copying its getter.
-  return Object.assign(replica, streams, operationsOf(started.node));
-}
-
-/** A reducer machine that reports its commands, and the actions of its node. */
-class ObservedMachine<State, Command, Result> extends ReducerMachine<State, Command, Result> {
+/** Reports the commands of a machine, and the actions of its node. Create it before that node. */
+export class ReplicaStreams<State, Command, Result> implements ReducerListener<Command, Result> {
+  readonly readsEachState = false;
   private readonly events = new AppliedEvents<State, Command, Result>({
     position: () => (this.isVisible ? (this.log?.appliedPosition ?? null) : null),
-    state: () => this.state,
+    state: () => this.machine.state,
   });
   private readonly actions = new Subject<Action>();
   private readonly action$ = this.actions.pipe(shareNode());
   private log: NodeView['log'] | undefined;
   private tracker: StatusTracker | undefined;
-  private reportedVersion = this.versions.active;
+  private reportedVersion: number;
 
-  /** Call it once, after `replicaOn`, so that `state$` emits before `applied$`. */
-  streamsOf({ node: { tracker } }: StartedNode): Streams<State, Command, Result> {
-    const { events, actions } = this;
+  constructor(private readonly machine: ReducerMachine<State, Command, Result>) {
+    machine.listener = this;
+    this.reportedVersion = machine.versions.active;
+  }
+
+  /** Returns the handle of the machine's node, with its streams and operations. Call it once. */
+  createReplica(started: StartedNode): Replica<State, Command, Result> {
+    const { events, actions, action$ } = this;
+    // This subscribes first, so `state$` emits before `applied$`.
+    const replica = replicaOn(started, this.machine);
+    const { tracker } = started.node;
     this.tracker = tracker;
     merge(tracker.loaded$, tracker.applied$).subscribe(() => {
       this.noteVersion();
@@ -67,61 +53,48 @@ class ObservedMachine<State, Command, Result> extends ReducerMachine<State, Comm
         actions.complete();
       },
     });
-    return { applied$: events.applied$, action$: this.action$ };
+    const streams = { applied$: events.applied$, action$ };
+    // A spread would read `state` once, instead of copying its getter.
+    return Object.assign(replica, streams, operationsOf(started.node));
   }
 
-  override start(node: NodeView): Service {
+  start(node: NodeView): Observable<never> {
     this.log = node.log;
     // `shareNode` remembers the latest actions only while it has a subscriber.
     this.action$.subscribe({ error: noop });
-    const service = super.start(node);
-    const forward = () => onEach(node.action$, (action) => this.actions.next(action));
-    return { ...service, duties: [...service.duties, forward] };
+    return onEach(node.action$, (action) => this.actions.next(action));
   }
 
-  override apply(...given: Parameters<Machine['apply']>): Applied {
-    const [bytes, at] = given;
+  beforeCommand(at: CommandPosition): boolean {
     this.noteVersion();
-    if (!this.events.beforeCommand(at)) return super.apply(...given);
-    try {
-      const applied = super.apply(...given);
-      this.report(bytes, at, () => ({ result: this.codecs.results.decode(applied.result) }));
-      return applied;
-    } catch (error) {
-      this.report(bytes, at, () => ({ error }));
-      throw error;
-    }
+    return this.events.beforeCommand(at);
   }
 
-  override async restore(pieces: Pieces, version: number): Promise<() => void> {
-    const replace = await super.restore(pieces, version);
-    return () => {
-      replace();
-      this.events.onGap();
-    };
+  onApplied(command: Command, result: Result, at: CommandPosition): void {
+    this.events.add({ at, command, result });
+  }
+
+  onFailed(command: Command, error: unknown, at: CommandPosition): void {
+    this.events.add({ at, command, error });
+  }
+
+  onGap(): void {
+    this.events.onGap();
+  }
+
+  onRestored(): void {
+    this.events.onGap();
   }
 
   /** While the replay is checked, the commands may still prove to have other results. */
   private get isVisible(): boolean {
-    return this.tracker?.isLoaded === true && !this.replay.isPending;
+    return this.tracker?.isLoaded === true && !this.machine.replay.isPending;
   }
 
   private noteVersion(): void {
-    if (this.reportedVersion === this.versions.active) return;
-    this.reportedVersion = this.versions.active;
+    const { active } = this.machine.versions;
+    if (this.reportedVersion === active) return;
+    this.reportedVersion = active;
     this.events.onGap();
-  }
-
-  /** Never throws: a subscriber must not make a command fail on this node only. */
-  private report(
-    bytes: Uint8Array,
-    at: CommandPosition,
-    outcome: () => { readonly result: Result } | { readonly error: unknown },
-  ): void {
-    try {
-      this.events.add({ at, command: this.codecs.commands.decode(bytes), ...outcome() });
-    } catch {
-      this.events.onGap();
-    }
   }
 }

@@ -1,67 +1,60 @@
-/** A reducer machine that reports each command that it applies. */
+/**
+ * `applied$` of a room. Unlike that of a replica, it has the state after each command, and leaves
+ * out the first marker, failed commands and the stored log.
+ */
+import type { Observable } from 'rxjs';
 import { Subject } from 'rxjs';
-import { ReducerMachine } from '../reducer/machine.js';
+import type { ReducerListener, ReducerMachine } from '../reducer/machine.js';
 import { onEach } from '../replica/duties/duty.js';
-import type { Applied as AppliedBytes, Machine, Pieces, Service } from '../replica/machine.js';
 import type { NodeView } from '../replica/node-view.js';
+import type { CommandPosition } from '../../state-machine/options.js';
 import type { Applied } from './options.js';
 
-export type Reporting<State, Command, Result> = Machine &
-  Pick<ReportingMachine<State, Command, Result>, 'applied$' | 'hasGap'>;
-
-export class ReportingMachine<State, Command, Result> extends ReducerMachine<
-  State,
-  Command,
-  Result
-> {
+/** Create it before the node of its machine. */
+export class RoomListener<State, Command, Result> implements ReducerListener<Command, Result> {
+  readonly readsEachState = true;
   /** Emits after each batch, so that a subscriber never runs between two of its commands. */
   readonly applied$ = new Subject<Applied<State, Command, Result>>();
   /** The state has changed without a report. The next report is the state as a whole. */
   hasGap = false;
-  override readonly showsEachState = true;
   private reports: Applied<State, Command, Result>[] = [];
   private node!: NodeView;
 
-  override start(node: NodeView): Service {
+  constructor(private readonly machine: ReducerMachine<State, Command, Result>) {
+    machine.listener = this;
+  }
+
+  start(node: NodeView): Observable<never> {
     this.node = node;
-    const service = super.start(node);
-    const report = () => onEach(node.tracker.applied$, () => this.flush());
-    return { ...service, duties: [...service.duties, report] };
+    return onEach(node.tracker.applied$, () => this.flush());
   }
 
-  override apply(...given: Parameters<Machine['apply']>): AppliedBytes {
-    const [bytes, at] = given;
-    const applied = super.apply(...given);
+  beforeCommand(at: CommandPosition): boolean {
     // An earlier run has reported the stored log.
-    if (!this.applied$.observed || at.index <= this.node.stored.commit) return applied;
-    // While the replay is checked, the program must not see the state.
-    this.hasGap ||= this.replay.isPending;
-    if (this.hasGap) return applied;
-    try {
-      const { commands, results } = this.codecs;
-      const [command, result] = [commands.decode(bytes), results.decode(applied.result)];
-      this.reports.push({ command, result, state: this.state });
-    } catch {
-      // The command must not fail on this node only, as it would if `migrate` threw here.
-      this.hasGap = true;
-    }
-    return applied;
+    return this.applied$.observed && !this.hasGap && at.index > this.node.stored.commit;
   }
 
-  override async restore(pieces: Pieces, version: number): Promise<() => void> {
-    const replace = await super.restore(pieces, version);
-    return () => {
-      replace();
-      this.hasGap ||= this.node.log.appliedIndex > this.node.stored.commit;
-    };
+  /** Throws what `migrate` throws. */
+  onApplied(command: Command, result: Result): void {
+    // While the replay is checked, the program must not see the state.
+    if (this.machine.replay.isPending) this.onGap();
+    else this.reports.push({ command, result, state: this.machine.state });
+  }
+
+  onGap(): void {
+    this.hasGap = true;
+  }
+
+  onRestored(): void {
+    this.hasGap ||= this.node.log.appliedIndex > this.node.stored.commit;
   }
 
   private flush(): void {
-    const { reports } = this;
+    const { reports, machine } = this;
     this.reports = [];
-    if (this.hasGap && !this.replay.isPending && this.node.log.appliedIndex > 0) {
+    if (this.hasGap && !machine.replay.isPending && this.node.log.appliedIndex > 0) {
       try {
-        reports.push({ isSnapshot: true, state: this.state });
+        reports.push({ isSnapshot: true, state: machine.state });
         this.hasGap = false;
       } catch {
         // `migrate` throws for this state. The gap stays until it accepts one.

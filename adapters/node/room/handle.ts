@@ -104,7 +104,7 @@ export function roomOn<State, Command, Result, About>(
         catchError(() => EMPTY),
       ),
     ),
-    applied$: ofEachRun(({ machine }) => machine.applied$),
+    applied$: ofEachRun(({ listener }) => listener.applied$),
     action$: ofEachRun(({ action$ }) => action$),
     members$: part(({ members }) => members).pipe(map(decoded)),
     status$: part(({ status }) => status).pipe(

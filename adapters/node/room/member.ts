@@ -37,12 +37,13 @@ import { networkOnChannels } from '../../network/channel/assemble.js';
 import { channelSettingsOf } from '../../network/channel/options.js';
 import type { Link } from '../../network/channel/link.js';
 import type { NetworkEvent } from '../../network/network.js';
+import { replicaOn } from '../reducer/handle.js';
+import { reducerMachine } from '../reducer/machine.js';
 import type { Replica, AddedName } from '../reducer/options.js';
 import { startCustomReplica } from '../reducer/start-custom.js';
 import { onEach } from '../replica/duties/duty.js';
 import type { OwnView } from '../replica/duties/own-view.js';
-import type { Reporting } from './applied.js';
-import { ReportingMachine } from './applied.js';
+import { RoomListener } from './applied.js';
 import { foundRoom } from './founding.js';
 import type { IdentifiedStore, Identity } from './identity.js';
 import { idleClock } from './idle-clock.js';
@@ -69,6 +70,7 @@ export class RunningMember<State, Command, Result> {
   readonly identity: Identity;
   readonly presence: Presence;
   readonly replica: Omit<Replica<State, Command, Result>, AddedName>;
+  readonly listener: RoomListener<State, Command, Result>;
   /** Emits at least once per tick, from the moment at which the store is read. */
   readonly view$ = new ReplaySubject<RoomView>(1);
   /** Further inputs for the core. */
@@ -78,7 +80,6 @@ export class RunningMember<State, Command, Result> {
   /** `startCustomReplica` passes it to the duty, before it opens the network. */
   node!: OwnView;
   action$!: Observable<Action>;
-  machine!: Reporting<State, Command, Result>;
   private readonly program: Program;
   private isLeaving = false;
   private lacksMajority = false;
@@ -125,7 +126,9 @@ export class RunningMember<State, Command, Result> {
         crash$: this.ended$,
       },
     };
-    this.replica = startCustomReplica(options, ReportingMachine);
+    const machine = reducerMachine(options);
+    this.listener = new RoomListener(machine);
+    this.replica = replicaOn(startCustomReplica(options, machine), machine);
     this.replica.status$.subscribe({ error: (error: unknown) => onError(inRoomWords(error)) });
   }
 
@@ -163,7 +166,6 @@ export class RunningMember<State, Command, Result> {
 
   private run(node: OwnView): Observable<never> {
     this.node = node;
-    this.machine = node.machine as Reporting<State, Command, Result>;
     this.action$ = node.action$.pipe(shareNode());
     const { presence, program } = this;
     const { tracker, stored, scheduler: upkeep } = node;

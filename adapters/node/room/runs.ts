@@ -89,7 +89,7 @@ export class Runs<State, Command, Result> {
     if (run === undefined) store.close().catch(noop);
     else if (subscriber.closed) run.ended$.next();
     if (run === undefined || subscriber.closed) return false;
-    run.machine.hasGap = this.restarts > 0;
+    run.listener.hasGap = this.restarts > 0;
     this.store = store;
     this.run$.next((this.current = run));
     return true;
