@@ -10,8 +10,11 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { fromRedux } from '../../adapters/node/reducer/from-redux.js';
 import { seed, sized } from '../search.js';
-import type { Level, Program } from './group.js';
-import { Group, ids, levels, pass, withFakeTimers } from './group.js';
+import type { Level } from '../clusters/reducer-nodes.js';
+import { levels } from '../clusters/reducer-nodes.js';
+import { pass } from '../stepped-time.js';
+import type { Program } from './group.js';
+import { Group, ids, withFakeTimers } from './group.js';
 
 withFakeTimers();
 

@@ -2,8 +2,10 @@
 import { randomUUID } from 'node:crypto';
 import { runInThisContext } from 'node:vm';
 import { describe, expect, it, vi } from 'vitest';
+import { levels } from '../clusters/reducer-nodes.js';
+import { pass } from '../stepped-time.js';
 import type { Program } from './group.js';
-import { Group, ids, levels, pass, withFakeTimers } from './group.js';
+import { Group, ids, withFakeTimers } from './group.js';
 
 withFakeTimers();
 

@@ -13,7 +13,8 @@ import { clusterOf, loop, raft } from '../../lib/index.js';
 import { json } from '../codec/commands.js';
 import { marbles } from '../marbles.js';
 import { outcomeOf } from '../stepped-time.js';
-import { pass, withFakeTimers } from './group.js';
+import { pass } from '../stepped-time.js';
+import { withFakeTimers } from './group.js';
 
 type Options = StateMachineOptions<number, number, string, never>;
 

@@ -5,40 +5,36 @@ import { expect, onTestFinished, vi } from 'vitest';
 import { clock } from '../../../adapters/clock/clock.js';
 import { valueCodec } from '../../../adapters/codec/values.js';
 import { memoryNetwork } from '../../../adapters/network/memory-network.js';
-import { stateMachine } from '../../../adapters/state-machine/state-machine.js';
+import type {
+  CommandPosition,
+  StateMachine,
+} from '../../../adapters/state-machine/state-machine.js';
 import { diskStore } from '../../../adapters/storage/disk/disk-store.js';
 import type { ClusterConfig, NodeId } from '../../../lib/index.js';
-import { loop, raft } from '../../../lib/index.js';
+import { ReducerNodes } from '../../clusters/reducer-nodes.js';
 import { newFolder } from './history.js';
 
 const times = { electionTimeoutMs: { minimum: 150, jitter: 150 }, heartbeatMs: 30 };
 const patience = { timeout: 30_000, interval: 20 };
 
-const newMachine = () =>
-  stateMachine({
-    initialState: 0,
-    reducer: (sum: number, by: number, at) => ({ state: sum + by, result: at }),
-  });
+const program = {
+  initialState: 0,
+  reducer: (sum: number, by: number, at: CommandPosition) => ({ state: sum + by, result: at }),
+};
 
-export type Machine = ReturnType<typeof newMachine>;
+type Machine = StateMachine<number, number, CommandPosition, never, never>;
 
-export class LoopNodes {
-  /** Why nodes have ended. */
-  readonly errors = new Map<NodeId, Error>();
-  /** The nodes that have reported that they wait for others. */
-  readonly waiting = new Set<NodeId>();
-  private readonly running = new Map<NodeId, { machine: Machine; stop: () => Promise<void> }>();
+export class LoopNodes extends ReducerNodes<number, number, CommandPosition> {
   private readonly base = newFolder();
 
   constructor(
     private readonly initialVoters: readonly NodeId[],
-    readonly network = memoryNetwork<readonly number[], number>(),
+    private readonly network = memoryNetwork<never, never>(),
   ) {
     const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined);
-    onTestFinished(async () => {
-      await this.stop(...this.running.keys());
-      warn.mockRestore();
-    });
+    // These hooks run in reverse order, so the nodes stop first.
+    onTestFinished(() => warn.mockRestore());
+    super('loop');
   }
 
   folder(name: string): string {
@@ -59,27 +55,13 @@ export class LoopNodes {
 
   async start(...ids: NodeId[]): Promise<void> {
     for (const id of ids) {
-      this.errors.delete(id);
-      this.waiting.delete(id);
-      const store = await this.open(id);
-      const machine = newMachine();
-      const core = raft({ id, initialVoters: this.initialVoters, ...store.recovered });
-      const subscription = loop(core, {
-        clock: clock(times),
-        storage: store.storage,
+      this.launch(id, program, {
+        initialVoters: this.initialVoters,
+        store: (await this.open(id)) as never,
         network: this.network.node(id),
-        stateMachine: machine.adapter,
-      }).subscribe({
-        next: (action) => 'waiting' in action && action.waiting && this.waiting.add(id),
-        error: (error: unknown) => this.errors.set(id, error as Error),
+        clock: clock(times),
       });
-      this.running.set(id, { machine, stop: () => (subscription.unsubscribe(), store.close()) });
     }
-  }
-
-  async stop(...ids: NodeId[]): Promise<void> {
-    await Promise.all(ids.map(async (id) => this.running.get(id)?.stop()));
-    for (const id of ids) this.running.delete(id);
   }
 
   /** Replaces the folder of a stopped node with a copy of another folder, or of itself. */
@@ -90,13 +72,12 @@ export class LoopNodes {
   }
 
   machine(id: NodeId): Machine {
-    return this.running.get(id)?.machine as Machine;
+    return this.of(id).machine as Machine;
   }
 
   /** Tries each node until one of them succeeds. */
   onLeader<T>(request: (machine: Machine) => Promise<T>): Promise<T> {
-    const machines = [...this.running.values()].map(({ machine }) => machine);
-    return vi.waitFor(() => Promise.any(machines.map(request)), patience);
+    return vi.waitFor(() => this.askAll(request), patience);
   }
 
   /** Raises the sum to `sum`, also if a try has an unknown outcome. */
@@ -109,16 +90,17 @@ export class LoopNodes {
   }
 
   async expectSum(sum: number, ...ids: NodeId[]): Promise<void> {
-    const sums = () => ids.map((id) => this.errors.get(id) ?? this.machine(id).state);
+    const sums = () => ids.map((id) => this.of(id).run.error ?? this.machine(id).state);
     await expect.poll(sums, patience).toEqual(ids.map(() => sum));
   }
 
   async expectWaiting(id: NodeId): Promise<void> {
-    await expect.poll(() => this.errors.get(id) ?? this.waiting.has(id), patience).toBe(true);
+    const { run } = this.of(id);
+    await expect.poll(() => run.error ?? run.isWaiting, patience).toBe(true);
   }
 
   async expectEnd(id: NodeId, text: string): Promise<void> {
-    await expect.poll(() => this.errors.get(id)?.message, patience).toContain(text);
+    await expect.poll(() => this.of(id).run.error?.message, patience).toContain(text);
     await this.stop(id);
   }
 }

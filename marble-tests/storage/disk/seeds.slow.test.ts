@@ -44,7 +44,7 @@ it('two voters without a seed end beside a seeded one, and found no cluster', as
   await nodes.start(...all);
   for (const id of ['b', 'c']) await nodes.expectEnd(id, 'its storage is empty');
   for (const id of ['b', 'c']) expect((await nodes.recovered(id)).currentTerm).toBe(0);
-  expect(nodes.errors.has('a')).toBe(false);
+  expect(nodes.of('a').run.error).toBeUndefined();
 });
 
 it.each<[string, (nodes: LoopNodes, id: string) => Promise<unknown>]>([
