@@ -1,14 +1,12 @@
 /** Builds the files of docs/guides/angular.md in a project of the current Angular, and runs it. */
-import { execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import type { Browser, Page } from 'playwright';
 import { chromium as browserType } from 'playwright';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { cleanUp, freePorts, temporaryFolder } from '../clusters/processes/cluster.js';
+import { cleanUp, freePorts, Run, temporaryFolder } from '../clusters/processes/cluster.js';
+import { runScript, userEnv } from '../clusters/processes/terminal.js';
 import { chromium } from './chromium.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -21,10 +19,7 @@ const [, build = '', serve = ''] = /```sh\n(.*)\n(.*)\n```/.exec(manual) ?? [];
 
 const folder = temporaryFolder();
 const project = join(folder, 'shop');
-const inherited = Object.entries(process.env).filter(
-  ([name]) => !/^(VITEST|TEST$|NODE_ENV|npm_config_local_prefix)/.test(name),
-);
-const env = { ...Object.fromEntries(inherited), NG_CLI_ANALYTICS: 'false', NO_COLOR: '1' };
+const env = { ...userEnv, NG_CLI_ANALYTICS: 'false' };
 const buildMs = 900_000;
 
 const ownFiles = {
@@ -70,9 +65,7 @@ const additions = {
     if ('Zone' in globalThis) appConfig.providers.push(provideZoneChangeDetection());`,
 };
 
-async function shell(script: string, cwd = project): Promise<void> {
-  await promisify(execFile)('sh', ['-ec', script], { cwd, env });
-}
+const shell = (script: string, cwd = project) => runScript(script, { folder: cwd, env });
 
 function filesOf(text: string): Record<string, string> {
   const blocks = [...text.matchAll(/```ts\n\/\/ (\S+)\n([^]*?)```/g)];
@@ -136,16 +129,10 @@ describe.each([false, true])('with zone.js: %s', (hasZone) => {
     await shell(`npx ng config projects.shop.architect.build.options.polyfills '${polyfills}'
                  rm -rf data
                  ${build}`);
-    const server = spawn('env', serve.split(' '), { cwd: project, env });
-    const exited = once(server, 'exit');
-    let output = '';
-    server.stderr.on('data', (part) => (output += String(part)));
-    const stop = (): Promise<unknown> => {
-      server.kill('SIGKILL');
-      return exited;
-    };
+    const server = new Run(`exec env ${serve}`, { folder: project, env });
+    const stop = () => server.stop();
     const serves = async (): Promise<void> =>
-      expect(await htmlOf('ann', '/rows/A').catch(String), output).toContain('Count: 0');
+      expect(await htmlOf('ann', '/rows/A').catch(String), server.output).toContain('Count: 0');
     await vi.waitFor(serves, 60_000).catch(async (error: unknown) => {
       await stop();
       throw error;

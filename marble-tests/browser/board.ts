@@ -1,6 +1,4 @@
 /** Runs a copy of the example `board`, and opens its pages over links that a test controls. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { cpSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,8 +10,7 @@ import { connect } from 'rxraft/app/client';
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import type { model } from '../../examples/board/model/index.js';
-import { until } from '../clusters/processes/cluster.js';
-import { freeAddresses } from '../free-addresses.js';
+import { freePorts, Run, until } from '../clusters/processes/cluster.js';
 import { chromium } from './chromium.js';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
@@ -25,20 +22,23 @@ export class Example {
   /** Within the package, so that the copy finds its imports. */
   private readonly parent = join(root, `tmp/board-${crypto.randomUUID()}`);
   readonly folder = join(this.parent, 'board');
-  output = '';
   /** The board of ann, bob and cy, and its card with twelve comments. */
   readonly paths = { board: '', card: '' };
   readonly cookies = new Map<string, string>();
   private browser: Browser | undefined;
-  private stop: (() => Promise<unknown>) | undefined;
+  private run: Run | undefined;
 
   constructor(mode: 'dev' | 'built') {
     beforeAll(() => this.start(mode), 180_000);
     afterAll(async () => {
       await this.browser?.close();
-      await this.stop?.();
+      await this.run?.stop('SIGTERM');
       rmSync(this.parent, { recursive: true, force: true, maxRetries: 20 });
     });
+  }
+
+  get output(): string {
+    return this.run?.output ?? '';
   }
 
   leader(): { id: string; pid: number } {
@@ -83,20 +83,14 @@ export class Example {
     cpSync(join(root, 'examples/board'), this.folder, { recursive: true, filter });
     cpSync(join(root, 'examples/nodes.mjs'), join(this.parent, 'nodes.mjs'));
     this.browser = await engine.launch(chromium);
-    const ports = (await freeAddresses(6)).map((address) => address.split(':')[1]);
-    const env = { ...process.env, PORTS: ports.slice(0, 3).join(), PAGES: ports.slice(3).join() };
-    const child = spawn(process.execPath, [join(this.folder, 'start.mjs'), `--${mode}`], { env });
-    const closed = once(child, 'close');
-    this.stop = () => {
-      child.kill();
-      return closed;
-    };
-    child.stdout.on('data', (chunk: Buffer) => (this.output += chunk.toString()));
-    child.stderr.pipe(process.stderr);
+    const ports = await freePorts(6);
+    const env = { PORTS: ports.slice(0, 3).join(), PAGES: ports.slice(3).join() };
+    const program = join(this.folder, 'start.mjs');
+    const run = (this.run = new Run([`--${mode}`], { program, folder: root, env, input: 'open' }));
     const ids = mode === 'dev' ? ['a'] : ['a', 'b', 'c'];
     const runs = (): boolean => ids.every((id) => this.urlOf(id)) && this.leader().id !== '';
-    await until('it runs', async () => runs() || child.exitCode !== null, 150_000);
-    expect(child.exitCode).toBeNull();
+    await until('it runs', async () => runs() || run.process.exitCode !== null, 150_000);
+    expect(run.process.exitCode, run.output).toBeNull();
     await this.fill();
   }
 

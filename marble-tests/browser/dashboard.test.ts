@@ -508,8 +508,7 @@ describe('rxraft start', () => {
     await page.goto(/http:\S+\/#\S+/.exec(second.output)?.[0] ?? '');
     await page.getByRole('button', { name: 'Kill n1' }).click();
     await page.getByRole('button', { name: 'Start n1', disabled: false }).waitFor();
-    second.kill('SIGINT');
-    await second.ended;
+    await second.stop('SIGINT');
   });
 });
 

@@ -220,8 +220,7 @@ it('is served by `rxraft lab`, with a run, and may do there what it does on a di
   await page.locator('.story .violation').first().waitFor();
   await button(page, 'Copy picture').click();
   await page.getByText('The picture is copied.').waitFor();
-  server.kill('SIGINT');
-  await server.ended;
+  await server.stop('SIGINT');
 });
 
 describe('the files of a real cluster', () => {

@@ -1,48 +1,32 @@
 /** The example `observe`, while its nodes are killed and restarted. */
-import type { ChildProcess } from 'node:child_process';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Browser, BrowserContextOptions, Page } from 'playwright';
 import { chromium as engine } from 'playwright';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { freeAddresses } from '../free-addresses.js';
-import { until } from '../clusters/processes/cluster.js';
+import { cleanUp, freePorts, Run, temporaryFolder } from '../clusters/processes/cluster.js';
 import { chromium } from './chromium.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
 let browser: Browser;
-let data: string;
-let example: ChildProcess;
-let output = '';
+let example: Run;
 
 beforeAll(async () => {
   browser = await engine.launch(chromium);
-  data = await mkdtemp(join(tmpdir(), 'observe-'));
-  const ports = (await freeAddresses(3)).map((address) => address.split(':')[1]).join();
-  const env = { ...process.env, DATA: data, PORTS: ports, PAGE: '0' };
-  example = spawn(process.execPath, ['examples/observe/start.mjs'], { cwd: root, env });
-  example.stdout?.on('data', (chunk: Buffer) => (output += chunk.toString()));
-  example.stderr?.resume();
-  await until('it has started', async () => output.includes('Ctrl-C stops it'));
+  const env = { DATA: temporaryFolder(), PORTS: (await freePorts(3)).join(), PAGE: '0' };
+  example = new Run([], { program: 'examples/observe/start.mjs', folder: root, env });
+  await example.waitForOutput(/Ctrl-C stops it/);
 });
 
 afterAll(async () => {
   await browser.close();
-  const closed = once(example, 'close');
-  example.kill('SIGINT');
-  // 'close' comes after its nodes have stopped, because they share its output.
-  await closed;
-  await rm(data, { recursive: true, force: true });
+  await example.stop('SIGINT');
+  await cleanUp();
 });
 
 async function open(options: BrowserContextOptions = {}): Promise<Page> {
   const page = await (await browser.newContext(options)).newPage();
-  await page.goto(/http:\S+/.exec(output)?.[0] ?? '');
+  await page.goto(/http:\S+/.exec(example.output)?.[0] ?? '');
   return page;
 }
 
@@ -54,7 +38,7 @@ it('shows that it is stale while all nodes are down, and then continues', async 
   const page = await open();
   await expect.poll(state(page)).toBe('Live');
   await expect.poll(() => sum(page)).toBeGreaterThan(3);
-  const pids = /stale: +kill -9 (.*)/.exec(output)?.[1]?.split(' ').map(Number) ?? [];
+  const pids = /stale: +kill -9 (.*)/.exec(example.output)?.[1]?.split(' ').map(Number) ?? [];
   expect(pids.length).toBe(3);
   for (const pid of pids) process.kill(pid, 'SIGKILL');
   await expect.poll(state(page), { interval: 20 }).toBe('Reconnecting');

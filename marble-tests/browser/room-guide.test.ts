@@ -1,5 +1,4 @@
 /** The whole page of the guide to rooms, with `rxraft relay` on another port than the page. */
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { fileURLToPath } from 'node:url';
@@ -7,6 +6,7 @@ import { build } from 'esbuild';
 import type { Browser, BrowserContext, Page } from 'playwright';
 import { chromium as engine } from 'playwright';
 import { afterEach, beforeAll, expect, it } from 'vitest';
+import { Run } from '../clusters/processes/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 import { chromium } from './chromium.js';
@@ -19,10 +19,9 @@ const home = `http://${pageAddress.replace('127.0.0.1', 'localhost')}/`;
 let browser: Browser;
 
 beforeAll(async () => {
-  const command = [`${root}dist/adapters/cli/main.js`, 'relay', '--listen', relayAddress];
-  const relay = spawn(process.execPath, command);
-  await Promise.race([once(relay.stdout, 'data'), once(relay.stderr, 'data')]);
-  return () => relay.kill();
+  const relay = new Run(['relay', '--listen', relayAddress]);
+  await relay.waitForOutput(/ws:/);
+  return () => relay.stop();
 });
 
 beforeAll(async () => {

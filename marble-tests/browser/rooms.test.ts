@@ -1,5 +1,4 @@
 /** Rooms in real pages, through the relay of the package. The pages come from another port. */
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -9,6 +8,7 @@ import type { Browser, Page } from 'playwright';
 import { chromium as engine } from 'playwright';
 import { afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { relay } from '../../adapters/node/relay/relay.js';
+import { Run } from '../clusters/processes/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { chromium } from './chromium.js';
 
@@ -42,15 +42,10 @@ afterEach(async () => {
 
 /** Runs `rxraft relay`, and returns a function that kills it. */
 async function startCommand() {
-  const main = pathOf('../../dist/adapters/cli/main.js');
-  const child = spawn(process.execPath, [main, 'relay', '--listen', listen]);
-  const closed = once(child, 'close');
-  const kill = async () => {
-    child.kill('SIGKILL');
-    await closed;
-  };
+  const run = new Run(['relay', '--listen', listen]);
+  const kill = async () => void (await run.stop());
   onTestFinished(kill);
-  expect(String(await once(child.stdout, 'data'))).toContain(`ws://${listen}`);
+  await expect.poll(() => run.output).toContain(`ws://${listen}`);
   return kill;
 }
 

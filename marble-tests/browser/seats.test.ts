@@ -1,17 +1,10 @@
 /** The example `seats`, as `npm run example:seats` starts it. */
-import type { ChildProcess } from 'node:child_process';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtempSync, readdirSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Browser, Page } from 'playwright';
 import { chromium as engine } from 'playwright';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { until } from '../clusters/processes/cluster.js';
-import { freeAddresses } from '../free-addresses.js';
+import { cleanUp, freePorts, Run, temporaryFolder, until } from '../clusters/processes/cluster.js';
 import { chromium } from './chromium.js';
 
 interface Guest {
@@ -21,32 +14,29 @@ interface Guest {
 }
 
 const program = fileURLToPath(new URL('../../examples/seats/start.mjs', import.meta.url));
-const data = mkdtempSync(join(tmpdir(), 'example-'));
+const data = temporaryFolder();
 const errors: Error[] = [];
 let browser: Browser;
-let example: ChildProcess;
-let output = '';
+let example: Run;
 
-const starts = (): string[][] => [...output.matchAll(/(\w) serves (\S+)/g)];
+const starts = (): string[][] => [...example.output.matchAll(/(\w) serves (\S+)/g)];
 
 beforeAll(async () => {
   browser = await engine.launch(chromium);
-  const ports = (await freeAddresses(6)).map((address) => address.split(':')[1]);
+  const ports = await freePorts(6);
   const env = { TMPDIR: data, PORTS: ports.slice(0, 3).join(), PAGES: ports.slice(3).join() };
-  example = spawn(process.execPath, [program], { env: { ...process.env, ...env } });
-  example.stdout?.on('data', (chunk: Buffer) => (output += chunk.toString()));
-  example.stderr?.pipe(process.stderr);
-  await until('it runs', async () => starts().length === 3 && output.includes('kill -9'), 50_000);
+  example = new Run([], { program, env });
+  await until('it runs', async () => starts().length === 3 && example.output.includes('kill -9'));
 });
 
 afterAll(async () => {
-  example.kill();
+  await example.stop('SIGTERM');
   await browser.close();
-  await rm(data, { recursive: true, force: true, maxRetries: 20 });
+  await cleanUp();
 });
 
 function leader(): { id: string; pid: number } {
-  const [, id = '', pid] = [...output.matchAll(/(\w) is the leader.* (\d+)/g)].at(-1) ?? [];
+  const [, id = '', pid] = [...example.output.matchAll(/(\w) is the leader.* (\d+)/g)].at(-1) ?? [];
   return { id, pid: Number(pid) };
 }
 
@@ -110,8 +100,6 @@ it('gives a seat to one of two guests while the leader is killed, and keeps tick
 
 it('leaves no process and no data after Ctrl-C', async () => {
   expect(readdirSync(data)).toHaveLength(1);
-  example.kill('SIGINT');
-  // 'close' comes after its nodes have ended, because they share its output.
-  expect(await once(example, 'close')).toEqual([0, null]);
+  expect(await example.stop('SIGINT')).toMatchObject({ code: 0, signal: null });
   expect(readdirSync(data)).toEqual([]);
 });

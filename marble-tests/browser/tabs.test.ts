@@ -1,5 +1,5 @@
 /** The example `tabs` in real pages, which are closed, reloaded and suspended. */
-import { execFile, spawn } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -8,6 +8,7 @@ import type { Browser, BrowserContext, Page } from 'playwright';
 import { chromium as engine } from 'playwright';
 import { afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
+import { Run } from '../clusters/processes/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 import { chromium } from './chromium.js';
@@ -22,23 +23,17 @@ const portOf = (address: string): string => address.split(':')[1] ?? '';
 const viewport = { width: 320, height: 120 };
 
 let browser: Browser;
-let stopExample: () => Promise<unknown>;
+let example: Run;
 
 async function startExample(argument: string): Promise<void> {
-  const npm = spawn('npm', ['run', '--silent', 'example:tabs', '--', argument], {
-    stdio: ['ignore', 'pipe', 'inherit'],
-    detached: true,
-  });
-  stopExample = () => {
-    process.kill(-Number(npm.pid), 'SIGKILL');
-    return once(npm, 'close');
-  };
-  expect(String(await once(npm.stdout, 'data'))).toContain(`Open ${origin}/ `);
+  example = new Run(`npm run --silent example:tabs -- ${argument}`, { folder, isGroup: true });
+  await example.waitForOutput(/Open .*\n/);
+  expect(example.output).toContain(`Open ${origin}/ `);
 }
 
 beforeAll(async () => {
   [browser] = await Promise.all([engine.launch(chromium), startExample(`--serve=${host}`)]);
-  return () => Promise.all([browser.close(), stopExample()]);
+  return () => Promise.all([browser.close(), example.stop()]);
 });
 
 /** The tiles of the moves that were acknowledged in this test. Each move paints another one. */
@@ -148,7 +143,7 @@ describe('a room', () => {
     // A running member keeps recent entries in memory, and would send those.
     await Promise.all([b.reload(), a.reload()]);
     expect([await idOf(a), await idOf(b)]).toEqual(ids);
-    await stopExample();
+    await example.stop();
     await startExample(portOf(host));
     await paint(a, b);
 
@@ -248,9 +243,9 @@ describe('the standalone relay', () => {
   const url = `ws://${relayHost}`;
 
   beforeAll(async () => {
-    const relay = spawn(process.execPath, [`${folder}/relay.mjs`, portOf(relayHost), origin]);
+    const relay = new Run([portOf(relayHost), origin], { program: `${folder}/relay.mjs` });
     await vi.waitFor(() => fetch(`http://${relayHost}`), 60_000);
-    return () => relay.kill();
+    return () => relay.stop();
   });
 
   async function connect(to: string, from = origin): Promise<WebSocket> {

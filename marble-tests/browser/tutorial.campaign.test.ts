@@ -1,13 +1,13 @@
 /** Follows the tutorial in an empty folder, with the packed package. Only its ports differ. */
-import { exec, spawn } from 'node:child_process';
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import type { Page } from 'playwright';
 import { chromium as browserType } from 'playwright';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
+import type { Run } from '../clusters/processes/cluster.js';
 import { cleanUp, freePorts, temporaryFolder } from '../clusters/processes/cluster.js';
+import { runScript, startCommand, userEnv } from '../clusters/processes/terminal.js';
 import { chromium } from './chromium.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -20,43 +20,19 @@ const text = readFileSync(join(root, 'docs/guides/app-tutorial.md'), 'utf8').rep
 const [firstUrl = '', secondUrl = '', dashboardUrl = ''] = text.match(/(?<=<)http:[^>]+/g) ?? [];
 
 const cwd = temporaryFolder();
-// Better Auth skips some checks under a test runner.
-const inherited = Object.entries(process.env).filter(
-  ([name]) => !/^(VITEST|TEST$|NODE_ENV|npm_config_local_prefix)/.test(name),
-);
-const env = { ...Object.fromEntries(inherited), npm_config_audit: 'false', NO_COLOR: '1' };
+const options = { folder: cwd, env: userEnv };
+const shell = (script: string) => runScript(script, options);
 
 afterAll(cleanUp);
 
-async function shell(script: string): Promise<string> {
-  try {
-    return (await promisify(exec)(`set -e\n${script}`, { cwd, env })).stdout;
-  } catch (cause) {
-    throw new Error(`${String(cause)}\n${(cause as { stdout: string }).stdout}`, { cause });
-  }
+async function startServer(line: string): Promise<Run> {
+  const server = startCommand(line, options);
+  await server.waitForOutput(/open http|watching for changes/);
+  return server;
 }
 
-interface Server {
-  readonly kill: () => void;
-  readonly output: () => string;
-}
-
-async function startServer(line: string): Promise<Server> {
-  const child = spawn(line, { cwd, env, shell: true, detached: true });
-  const kill = () => {
-    if (child.exitCode === null && child.signalCode === null)
-      process.kill(-Number(child.pid), 'SIGKILL');
-  };
-  onTestFinished(kill);
-  let output = '';
-  for (const stream of [child.stdout, child.stderr])
-    stream.on('data', (part) => (output += String(part)));
-  await expect.poll(() => output).toMatch(/open http|watching for changes/);
-  return { kill, output: () => output };
-}
-
-async function follow(steps: string): Promise<{ output: string; servers: Server[] }> {
-  const result = { output: '', servers: [] as Server[] };
+async function follow(steps: string): Promise<{ output: string; servers: Run[] }> {
+  const result = { output: '', servers: [] as Run[] };
   const serverLines = /^.* (server\.ts|--watch).*$/gm;
   for (const [, language, code = ''] of steps.matchAll(/```(\w+)\n([^]*?)```/g)) {
     if (code.startsWith('const nodes')) {
@@ -114,7 +90,7 @@ it('leads to a live page with a login, a test, and three nodes', { timeout: 600_
   edit('notes.ts', 'take(50)', 'take(1)');
   await notesOf(ann).toBe('bread Remove');
   edit('notes.ts', 'take(1)', 'take(1');
-  await expect.poll(() => servers.at(-1)?.output()).toMatch(/notes\.ts:\d+/);
+  await expect.poll(() => servers.at(-1)?.output).toMatch(/notes\.ts:\d+/);
   edit('notes.ts', 'take(1', 'take(2)');
   edit('notes.ts', 'take(2)', 'take(50)');
   await notesOf(ann).toMatch(/bread[^]*milk/);
@@ -123,7 +99,7 @@ it('leads to a live page with a login, a test, and three nodes', { timeout: 600_
 
   const { output } = await follow(rest);
   expect(output).toMatch(/Tests +1 passed[^]*follower[^]*follower[^]*"text":"milk"/);
-  for (const { kill } of servers) kill();
+  for (const server of servers) server.kill('SIGKILL');
   for (const page of [ann, bob]) await page.goto(secondUrl);
   await write(bob, 'tea');
   await notesOf(ann).toMatch(/tea[^]*milk/);

@@ -138,8 +138,7 @@ async function openNodes(): Promise<{ nodes: readonly Run[]; ports: readonly num
   );
   await Promise.all(started.map((node) => node.waitForOutput(/leads in term|follows/, 60_000)));
   const [third] = started.slice(2);
-  third?.kill('SIGKILL');
-  await third?.ended;
+  await third?.stop('SIGKILL');
   const nodes = started.slice(0, 2);
   return { nodes, ports: ports.slice(0, 2) };
 }
@@ -212,7 +211,6 @@ it(`hostile sockets, RXRAFT_SEED=${seed}: the nodes still serve a correct client
   console.log(`${inputs.toLocaleString('en')} inputs on ${rounds * 7} sockets`);
   correct.close();
   for (const node of nodes) {
-    node.kill('SIGTERM');
-    expect(await node.ended).toMatchObject({ code: 0, stderr: '' });
+    expect(await node.stop('SIGTERM')).toMatchObject({ code: 0, stderr: '' });
   }
 }, 3_600_000);

@@ -221,8 +221,7 @@ it(`hostile servers, RXRAFT_SEED=${seed}: each command ends with a message`, asy
       expect(stderr).not.toMatch(controlCharacters);
       expect(stderr).not.toMatch(/^ {4}at /m);
     }
-    watch.kill('SIGINT');
-    const { stderr } = await watch.ended;
+    const { stderr } = await watch.stop('SIGINT');
     expect(stderr).not.toMatch(controlCharacters);
     expect(stderr).not.toMatch(/^ {4}at /m);
   }

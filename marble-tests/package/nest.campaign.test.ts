@@ -1,13 +1,12 @@
 /** Builds and tests the project of docs/guides/nestjs.md, with the newest Nest 12. */
-import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
+import { runScript, startCommand } from '../clusters/processes/terminal.js';
 import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 
@@ -16,7 +15,6 @@ const folder = mkdtempSync(join(tmpdir(), 'rxraft-nest-'));
 const project = join(folder, 'shop');
 const page = new Snippets('docs/guides/nestjs.md', 'nest');
 const env = {
-  ...process.env,
   npm_config_yes: 'true',
   npm_config_audit: 'false',
   npm_config_ignore_scripts: 'true',
@@ -24,27 +22,14 @@ const env = {
 
 const write = (name: string, text: string): void => writeFileSync(join(project, name), text);
 
-async function shell(script: string, cwd = project): Promise<string> {
-  try {
-    return (await promisify(execFile)('bash', ['-ec', script], { cwd, env })).stdout;
-  } catch (cause) {
-    // The compiler prints errors to the standard output.
-    throw new Error((cause as { readonly stdout: string }).stdout, { cause });
-  }
-}
+const shell = (script: string, cwd = project) => runScript(script, { folder: cwd, env });
 
 /** Runs the built server until the test ends. */
 async function serve() {
   const [address = ''] = await freeAddresses(1);
-  const server = spawn(process.execPath, ['dist/main'], {
-    cwd: project,
+  const server = startCommand('exec node dist/main', {
+    folder: project,
     env: { ...env, PORT: address.split(':')[1] },
-    stdio: ['ignore', 'ignore', 'inherit'],
-  });
-  const exited = once(server, 'exit');
-  onTestFinished(async () => {
-    server.kill('SIGKILL');
-    await exited;
   });
   const ask = (path: string, body?: object, cookie = 'ann'): Promise<Response> =>
     fetch(`http://${address}${path}`, {
@@ -52,7 +37,7 @@ async function serve() {
       ...(body && { method: 'POST', body: JSON.stringify(body) }),
     });
   await expect.poll(async () => (await ask('/seats/mine')).status).toBe(200);
-  return { server, exited, address, ask };
+  return { server, address, ask };
 }
 
 beforeAll(async () => {
@@ -82,7 +67,7 @@ it('answers commands, refusals and bad requests with their statuses', async () =
 });
 
 it('ends at SIGTERM with an open stream and an open page, and frees its folder', async () => {
-  const { server, exited, address, ask } = await serve();
+  const { server, address, ask } = await serve();
   await expect(shell('node dist/main 2>&1')).rejects.toThrow(/in use/);
   const socket = new WebSocket(`ws://${address}/live`, { headers: { cookie: 'ann' } });
   await once(socket, 'open');
@@ -93,8 +78,7 @@ it('ends at SIGTERM with an open stream and an open page, and frees its folder',
   await expect.poll(() => events).toContain('data: []');
   await ask('/seats', { seat: 'B1' });
   await expect.poll(() => events).toContain('data: ["B1"]');
-  server.kill('SIGTERM');
-  await Promise.all([streamed, exited, once(socket, 'close')]);
+  await Promise.all([streamed, server.stop('SIGTERM'), once(socket, 'close')]);
   const restarted = await serve();
   expect(await (await restarted.ask('/seats/mine')).json()).toContain('B1');
 });

@@ -2,16 +2,15 @@
  * Builds and runs a project of the newest Next.js, with the tarball. Next.js bundles
  * one copy of rxraft for `instrumentation.ts`, and others for routes and pages.
  */
-import { execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { chromium as browsers } from 'playwright';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { chromium } from '../browser/chromium.js';
+import { Run } from '../clusters/processes/cluster.js';
+import { runScript } from '../clusters/processes/terminal.js';
 import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 
@@ -20,7 +19,6 @@ const folder = mkdtempSync(join(tmpdir(), 'rxraft-next-'));
 const project = join(folder, 'shop');
 const [web = '', live = '', peers = ''] = await freeAddresses(3);
 const env = {
-  ...process.env,
   NODE_ENV: undefined,
   NEXT_TELEMETRY_DISABLED: '1',
   npm_config_audit: 'false',
@@ -100,19 +98,13 @@ const files: Record<string, string> = {
     }`,
 };
 
-async function shell(script: string): Promise<void> {
-  try {
-    await promisify(execFile)('bash', ['-ec', script], { cwd: project, env });
-  } catch (cause) {
-    // The compiler prints errors to the standard output.
-    throw new Error((cause as { readonly stdout: string }).stdout, { cause });
-  }
-}
+const options = { folder: project, env };
+const shell = (script: string) => runScript(script, options);
 
 const hold = (seat: string): Promise<Response> =>
   fetch(`http://${web}/seats`, { method: 'POST', body: seat });
 
-let stop: (() => Promise<unknown>) | undefined;
+let server: Run | undefined;
 
 beforeAll(async () => {
   for (const [name, text] of Object.entries(files)) {
@@ -128,19 +120,13 @@ beforeAll(async () => {
     npm install ./rxraft-*.tgz rxjs zod next react react-dom typescript @types/react @types/node
     npx next build`);
   const [host = '', port = ''] = web.split(':');
-  const args = ['node_modules/next/dist/bin/next', 'start', '-H', host, '-p', port];
-  const server = spawn(process.execPath, args, {
-    cwd: project,
-    env,
-    stdio: ['ignore', 'ignore', 'inherit'],
-  });
-  const exited = once(server, 'exit');
-  stop = () => (server.kill('SIGKILL'), exited);
+  const program = 'node_modules/next/dist/bin/next';
+  server = new Run(['start', '-H', host, '-p', port], { ...options, program, isGroup: true });
   await vi.waitUntil(() => fetch(`http://${web}`).catch(() => false), 60_000);
 }, 900_000);
 
 afterAll(async () => {
-  await stop?.();
+  await server?.stop();
   rmSync(folder, { recursive: true });
 });
 

@@ -2,13 +2,12 @@
  * Follows the tutorial for the operator in an empty folder, with the packed package. Only the port
  * of the relay differs, and the id and process number of the leader.
  */
-import { exec, spawn } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
-import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
-import { cleanUp, temporaryFolder } from '../clusters/processes/cluster.js';
+import { afterAll, expect, it, vi } from 'vitest';
+import { cleanUp, Run, temporaryFolder } from '../clusters/processes/cluster.js';
+import { runScript, userEnv } from '../clusters/processes/terminal.js';
 import { freeAddresses } from '../free-addresses.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -18,25 +17,10 @@ const text = readFileSync(join(root, 'docs/guides/operator-tutorial.md'), 'utf8'
   .replace('npx rxraft relay', `npx rxraft relay --listen ${address}`);
 
 const cwd = temporaryFolder();
-const inherited = Object.entries(process.env).filter(
-  ([name]) => !/^(VITEST|npm_config_local_prefix)/.test(name),
-);
-const env = {
-  ...Object.fromEntries(inherited),
-  npm_config_audit: 'false',
-  npm_config_prefer_offline: 'true',
-  NO_COLOR: '1',
-};
+const options = { folder: cwd, env: { ...userEnv, npm_config_prefer_offline: 'true' } };
+const shell = (script: string) => runScript(script, options);
 
 afterAll(cleanUp);
-
-async function shell(script: string): Promise<string> {
-  try {
-    return (await promisify(exec)(`set -e\n${script}`, { cwd, env })).stdout;
-  } catch (cause) {
-    throw new Error(`${String(cause)}\n${(cause as { stdout: string }).stdout}`, { cause });
-  }
-}
 
 /** Saves the programs of a step. Returns its commands, and the outputs that it shows. */
 function step(number: number): { commands: string; shown: string[] } {
@@ -50,21 +34,9 @@ function step(number: number): { commands: string; shown: string[] } {
 }
 
 /** A command that keeps running. */
-class Terminal {
-  output = '';
-  isRunning = true;
-  readonly interrupt: () => void;
-
+class Terminal extends Run {
   constructor(line: string) {
-    const child = spawn(line, { cwd, env, shell: true, detached: true });
-    for (const stream of [child.stdout, child.stderr]) {
-      stream.on('data', (part) => (this.output += String(part)));
-    }
-    child.on('close', () => (this.isRunning = false));
-    this.interrupt = () => process.kill(-Number(child.pid), 'SIGINT');
-    onTestFinished(() => {
-      if (this.isRunning) process.kill(-Number(child.pid), 'SIGKILL');
-    });
+    super(line, { ...options, isGroup: true });
   }
 
   get sums(): number[] {
@@ -113,7 +85,7 @@ it(
     const leader = await vi.waitUntil(() => nodes.find(({ role }) => role === 'leader'), 60_000);
     const [, id = '', pid = ''] = /(\w) is process (\d+)/.exec(leader.output) ?? [];
     await shell(kill.replace('4242', pid));
-    await poll(() => leader.isRunning).toBe(false);
+    await poll(() => leader.hasEnded).toBe(true);
     const last = Math.max(...leader.sums);
     const others = nodes.filter((node) => node !== leader);
     await poll(() => Math.min(...others.map(({ sums }) => Math.max(...sums)))).toBeGreaterThan(
@@ -129,7 +101,7 @@ it(
       expect(sums, output).toEqual(sums.toSorted((a, b) => a - b));
     }
 
-    for (const node of [...others, returned]) node.interrupt();
+    for (const node of [...others, returned]) node.kill('SIGINT');
     const lines = step(7).commands.split('\n');
     const replicas = lines.map((line) => new Terminal(line));
     await poll(() => replicas.map(({ sums }) => Math.max(...sums) >= 12)).toEqual([

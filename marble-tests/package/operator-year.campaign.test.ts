@@ -3,13 +3,12 @@
  * One process is down for most of 200,000 commands. The test prints the heap and the size of the
  * folders. The log is deleted in files of 32 MiB: `RXRAFT_COMMANDS=1800000` fills the first one.
  */
-import { spawn } from 'node:child_process';
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { relay } from '../../adapters/node/relay/relay.js';
-import { cleanUp, temporaryFolder } from '../clusters/processes/cluster.js';
+import { cleanUp, startProcess, temporaryFolder } from '../clusters/processes/cluster.js';
 import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 
@@ -57,10 +56,8 @@ class Process {
     program: string,
     readonly id: string,
   ) {
-    this.child = spawn(process.execPath, ['--expose-gc', program, id], {
-      cwd,
-      stdio: ['pipe', 'pipe', 'inherit'],
-    });
+    this.child = startProcess([id], { program, folder: cwd, nodeFlags: ['--expose-gc'] });
+    this.child.stderr.pipe(process.stderr);
     onTestFinished(() => void this.child.kill('SIGKILL'));
     createInterface(this.child.stdout).on('line', (line) => {
       this.report = JSON.parse(line) as typeof this.report;

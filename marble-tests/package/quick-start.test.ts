@@ -3,15 +3,14 @@
  * package as docs/guides/install.md says. The gate has just run `npm ci`, so there the copy takes
  * its result, and packing builds nothing.
  */
-import type { ChildProcess } from 'node:child_process';
-import { execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freeAddresses } from '../free-addresses.js';
-import { cleanUp, temporaryFolder, until } from '../clusters/processes/cluster.js';
+import { cleanUp, temporaryFolder } from '../clusters/processes/cluster.js';
+import { startCommand } from '../clusters/processes/terminal.js';
 import { isCampaign, sized } from '../search.js';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
@@ -55,17 +54,13 @@ function clone(): string {
 
 describe('the README', { timeout: sized({ gate: 400_000, campaign: 1_200_000 }) }, () => {
   let folder = '';
-  let cluster: ChildProcess | null = null;
 
   beforeAll(() => {
     folder = clone();
   });
 
-  afterAll(async () => {
-    if (cluster?.pid && cluster.exitCode === null) process.kill(-cluster.pid, 'SIGKILL');
-    await cleanUp();
-    // Deleting what npm installed takes long on a busy disk.
-  }, 240_000);
+  // Deleting what npm installed takes long on a busy disk.
+  afterAll(cleanUp, 240_000);
 
   it('runs three nodes that print what it shows, and passes the tests', () => {
     const [first = '', ...rest] = commands.trim().split('\n');
@@ -85,20 +80,13 @@ describe('the README', { timeout: sized({ gate: 400_000, campaign: 1_200_000 }) 
 
   it('starts a key-value store, which keeps a value after the printed kill command', async () => {
     expect(readme).toContain('`npm start`');
-    const running = spawn('sh', ['-c', 'npm start'], { cwd: folder, detached: true, env });
-    cluster = running;
-    let output = '';
-    running.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
-    await until('a leader', async () => /kill -9 \d+/.test(output), 300_000);
+    const running = startCommand('npm start', { folder, env });
+    await running.waitForOutput(/kill -9 \d+/, 300_000);
 
-    const [kill] = /kill -9 \d+/.exec(output) ?? [];
+    const [kill] = /kill -9 \d+/.exec(running.output) ?? [];
     expect(shell(`npx rxraft put color blue\n${kill}\nnpx rxraft get color`, folder)).toBe('blue');
-    await until('the killed node', async () => /n\d runs again/.test(output), 30_000);
-
-    const ended = once(running, 'close');
-    process.kill(-(running.pid ?? 0), 'SIGINT');
-    await ended;
-    cluster = null;
+    await running.waitForOutput(/n\d runs again/, 30_000);
+    await running.stop('SIGINT');
   });
 
   it('links to a page for contributors, whose commands pass', () => {

@@ -2,11 +2,11 @@
  * Compiles the TypeScript of documents as a user would, checks the diagram and the first program of
  * the README, and runs its nodes. `quick-start.test.ts` runs its first commands.
  */
-import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { program } from '../clusters/processes/cluster.js';
+import { startCommand } from '../clusters/processes/terminal.js';
 import { freeAddresses } from '../free-addresses.js';
 import { Snippets } from '../snippets.js';
 
@@ -47,12 +47,7 @@ it('the nodes of the README count their leaders, also after a kill', async () =>
   const cwd = dirname(page.write(source.replace('127.0.0.1:8081', address), 'node', 'mjs'));
   const [relay, ...nodes] = commands.split('\n').map((line) => {
     const command = line.replace('npx rxraft relay', `node ${program} relay --listen ${address}`);
-    const terminal = { child: spawn('sh', ['-c', `exec ${command}`], { cwd }), output: '' };
-    for (const stream of [terminal.child.stdout, terminal.child.stderr]) {
-      stream.on('data', (part) => (terminal.output += String(part)));
-    }
-    onTestFinished(() => void terminal.child.kill('SIGKILL'));
-    return terminal;
+    return startCommand(command, { folder: cwd });
   });
   onTestFinished(() => page.remove());
   const last = (output: string, pattern: RegExp) => output.match(pattern)?.at(-1);
@@ -62,7 +57,7 @@ it('the nodes of the README count their leaders, also after a kill', async () =>
   await expect.poll(() => relay?.output).toContain(address);
   await expect.poll(() => nodes.map((node) => countOf(node) >= 1)).toEqual([true, true, true]);
   const leader = await vi.waitUntil(leaderOf, 60_000);
-  leader.child.kill('SIGKILL');
+  leader.kill('SIGKILL');
   const others = nodes.filter((node) => node !== leader);
   await expect.poll(() => Math.min(...others.map(countOf))).toBeGreaterThan(countOf(leader));
   // A busy machine may have further elections.

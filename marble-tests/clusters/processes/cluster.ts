@@ -1,4 +1,4 @@
-/** Runs the built program `rxraft` in a temporary folder, on free ports. */
+/** Runs the processes of tests: the built `rxraft`, other programs of Node, and shell scripts. */
 import type { ChildProcess, ChildProcessWithoutNullStreams } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
@@ -18,10 +18,20 @@ export const program = fileURLToPath(
 
 /** All running processes. `cleanUp` ends them, also after a failed test. */
 const running = new Set<ChildProcess>();
+const groups = new WeakSet<ChildProcess>();
 const folders: string[] = [];
 
+function sendSignal(child: ChildProcess, signal: NodeJS.Signals): void {
+  if (!groups.has(child)) return void child.kill(signal);
+  try {
+    if (running.has(child)) process.kill(-Number(child.pid), signal);
+  } catch {
+    // All processes of the group have ended.
+  }
+}
+
 function killAll(): void {
-  for (const each of running) each.kill('SIGKILL');
+  for (const each of running) sendSignal(each, 'SIGKILL');
 }
 
 process.on('exit', killAll);
@@ -66,6 +76,9 @@ export interface ProcessResult {
   readonly stderr: string;
 }
 
+/** The arguments of a program of Node, or a script for the shell that stops at its first error. */
+type Command = readonly string[] | string;
+
 export interface RunOptions {
   /** Default: the built `rxraft`. */
   readonly program?: string;
@@ -74,40 +87,43 @@ export interface RunOptions {
   readonly input?: Uint8Array | 'open';
   /** The limit for each file, in blocks of 512 or 1,024 bytes. It simulates a full disk. */
   readonly fileBlocks?: number;
+  /** Is added to the variables of this process. `undefined` removes one. */
   readonly env?: Readonly<Record<string, string | undefined>>;
   /** The number of files and connections that the program may have open. */
   readonly openFiles?: number;
   readonly nodeFlags?: readonly string[];
   /** A shell command that runs before the limits apply. */
   readonly before?: string;
+  /** Signals also reach its children, as in a terminal. */
+  readonly isGroup?: boolean;
 }
 
 /** Starts a program that ends with `cleanUp`, or with this process. The caller reads its output. */
 export function startProcess(
-  args: readonly string[],
+  args: Command,
   options: RunOptions = {},
 ): ChildProcessWithoutNullStreams {
-  const command = [
-    process.execPath,
-    ...(options.nodeFlags ?? []),
-    options.program ?? program,
-    ...args,
-  ];
-  const { fileBlocks = 'unlimited', openFiles, before = 'true' } = options;
+  const isScript = typeof args === 'string';
+  const command = isScript
+    ? ['sh', '-ec', args]
+    : [process.execPath, ...(options.nodeFlags ?? []), options.program ?? program, ...args];
+  const { fileBlocks = 'unlimited', openFiles, before = 'true', isGroup = false } = options;
   const files = openFiles === undefined ? '' : `ulimit -n ${openFiles} && `;
   const limits = `${before} && ${files}ulimit -f ${fileBlocks} && exec "$0" "$@"`;
   const child = spawn('sh', ['-c', limits, ...command], {
     cwd: options.folder ?? tmpdir(),
+    detached: isGroup,
     env: {
       ...process.env,
-      // Node would parse these certificates at each start, and no test needs them.
-      NODE_EXTRA_CA_CERTS: '',
+      // Node would parse these certificates at each start. Only npm, in a script, needs them.
+      ...(!isScript && { NODE_EXTRA_CA_CERTS: '' }),
       RXRAFT_NODES: '',
       NO_COLOR: '1',
       ...options.env,
     },
   });
   running.add(child);
+  if (isGroup) groups.add(child);
   child.on('close', () => running.delete(child));
   child.stdin.on('error', () => undefined);
   return child;
@@ -121,7 +137,7 @@ export class Run {
   output = '';
   hasEnded = false;
 
-  constructor(args: readonly string[], options: RunOptions = {}) {
+  constructor(args: Command, options: RunOptions = {}) {
     this.process = startProcess(args, options);
     const stdout: Buffer[] = [];
     const stderr: Buffer[] = [];
@@ -143,14 +159,20 @@ export class Run {
     if (TestRunner.getCurrentTest() !== undefined) onTestFailed(() => this.explain(args));
   }
 
-  private explain(args: readonly string[]): void {
+  private explain(args: Command): void {
     const end = this.process.exitCode ?? this.process.signalCode ?? 'still runs';
     if (end !== 0)
-      console.log(`${args.join(' ').slice(0, 200)}: ${end}\n${this.output.slice(-1000)}`);
+      console.log(`${[args].flat().join(' ').slice(0, 200)}: ${end}\n${this.output.slice(-1000)}`);
   }
 
   kill(signal: NodeJS.Signals): void {
-    this.process.kill(signal);
+    sendSignal(this.process, signal);
+  }
+
+  /** Sends the signal, and waits until all processes that share its output have ended. */
+  stop(signal: NodeJS.Signals = 'SIGKILL'): Promise<ProcessResult> {
+    this.kill(signal);
+    return this.ended;
   }
 
   async waitForOutput(text: RegExp, timeoutMs?: number): Promise<void> {
@@ -174,8 +196,7 @@ export async function untilReady(addresses: readonly string[]): Promise<void> {
 
 /** Sends SIGTERM, and waits for the end. */
 export async function stopAll(runs: readonly Run[]): Promise<void> {
-  for (const run of runs) run.kill('SIGTERM');
-  await Promise.all(runs.map((run) => run.ended));
+  await Promise.all(runs.map((run) => run.stop('SIGTERM')));
 }
 
 export interface ClusterOptions {
@@ -240,8 +261,7 @@ export class Cluster {
   /** Sends SIGINT, as Ctrl-C does, and measures the time until the end. */
   async stop(): Promise<{ readonly ran: ProcessResult; readonly elapsedMs: number }> {
     const begin = performance.now();
-    this.run.kill('SIGINT');
-    const ran = await this.run.ended;
+    const ran = await this.run.stop('SIGINT');
     return { ran, elapsedMs: Math.round(performance.now() - begin) };
   }
 }

@@ -1,42 +1,32 @@
 /** Runs each example in three processes. */
-import type { ChildProcess } from 'node:child_process';
-import { execFile } from 'node:child_process';
-import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { freeAddresses } from '../../free-addresses.js';
-import { cleanUp, program, startProcess, temporaryFolder } from './cluster.js';
+import { cleanUp, freePorts, Run, temporaryFolder } from './cluster.js';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 
 let data: string;
 let ports: string;
 
-/** Starts a process and collects the lines of its output. */
-function run(
-  example: string,
-  id: string,
-): { readonly lines: string[]; readonly child: ChildProcess } {
-  const env = { DATA: data, PORTS: ports };
-  const child = startProcess([id], { program: `examples/${example}.mjs`, folder: root, env });
-  const lines: string[] = [];
-  let rest = '';
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.on('data', (chunk: Buffer) => {
-      const parts = (rest + chunk.toString()).split('\n');
-      rest = parts.pop() ?? '';
-      lines.push(...parts);
-    });
+class Example extends Run {
+  constructor(example: string, id: string) {
+    const env = { DATA: data, PORTS: ports };
+    super([id], { program: `examples/${example}.mjs`, folder: root, env });
   }
-  return { lines, child };
+
+  /** The complete lines of its output. */
+  get lines(): string[] {
+    return this.output.split('\n').slice(0, -1);
+  }
 }
+
+const run = (example: string, id: string) => new Example(example, id);
 
 const pollOptions = { timeout: 60_000, interval: 50 };
 
 beforeEach(async () => {
   data = temporaryFolder();
-  ports = (await freeAddresses(3)).map((address) => address.split(':')[1]).join();
+  ports = (await freePorts(3)).join();
 });
 afterEach(cleanUp);
 
@@ -48,10 +38,9 @@ it('counter: all processes have the same sum, also after one was killed', async 
   // The commands for operators work on every program that uses `replica()`.
   const nodes = ports.split(',').map((port) => `127.0.0.1:${port}`);
   const ask = async (...args: string[]): Promise<string> => {
-    const { stdout, stderr } = await promisify(execFile)(process.execPath, [
-      ...[program, ...args, '--nodes', nodes.join()],
-    ]);
-    return stdout + stderr;
+    const asked = new Run([...args, '--nodes', nodes.join()]);
+    expect((await asked.ended).code, asked.output).toBe(0);
+    return asked.output;
   };
   // Fails while there is no leader.
   const status = (): Promise<string> => ask('status').catch(String);
@@ -61,12 +50,10 @@ it('counter: all processes have the same sum, also after one was killed', async 
   await expect.poll(status, pollOptions).toMatch(/^c .*not a member/m);
   expect(await ask('add', 'c', nodes[2] ?? '')).toContain('c is a voter');
   expect((await fetch(`http://${nodes[1]}/dashboard/`)).status).toBe(200);
-  all[0]?.child.kill('SIGKILL');
+  all[0]?.kill('SIGKILL');
   const before = added(1)() ?? 0;
   await expect.poll(added(1), pollOptions).toBeGreaterThan(before + 2);
-  const ended = once(all[1]?.child as ChildProcess, 'exit');
-  all[1]?.child.kill('SIGINT');
-  expect(await ended).toEqual([0, null]);
+  expect(await all[1]?.stop('SIGINT')).toMatchObject({ code: 0, signal: null });
 });
 
 it('cron: every firing runs once, also after the leader was killed', async () => {
@@ -74,7 +61,7 @@ it('cron: every firing runs once, also after the leader was killed', async () =>
   const reports = (): string[] =>
     all.flatMap(({ lines }) => lines).filter((line) => /^report \d+$/.test(line));
   await expect.poll(() => reports().length, pollOptions).toBeGreaterThan(1);
-  all.find(({ lines }) => lines.length > 0)?.child.kill('SIGKILL');
+  all.find(({ lines }) => lines.length > 0)?.kill('SIGKILL');
   const before = reports().length;
   await expect.poll(() => reports().length, pollOptions).toBeGreaterThan(before + 2);
   const seconds = reports().map((line) => line.split(' ')[1]);
@@ -96,16 +83,11 @@ it('groups: each key stays in its group and keeps its count, also after a kill',
       allCounts().every(({ length }, at) => length > (before[at]?.length ?? 0) + 1);
     await expect.poll(hasGrown, pollOptions).toBe(true);
   };
-  const kill = async (at: number): Promise<void> => {
-    const child = all[at]?.child as ChildProcess;
-    child.kill('SIGKILL');
-    await once(child, 'close');
-  };
   await expectProgress();
-  await kill(0);
+  await all[0]?.stop();
   all.push(run('groups', 'a'));
   // From now on, each group needs the restarted process for its majority.
-  await kill(1);
+  await all[1]?.stop();
   await expectProgress();
   for (const counts of allCounts()) expect(new Set(counts).size).toBe(counts.length);
 });

@@ -36,6 +36,5 @@ it('more clients than the process may open files leave room for the disk and hea
   expect(await askOn(writer, put('last', 'x'))).toEqual({ type: 'done' });
   expect((await fetch(`http://${address}/health`)).status).toBe(200);
   writer.close();
-  node.kill('SIGTERM');
-  expect(await node.ended).toMatchObject({ code: 0, stderr: '' });
+  expect(await node.stop('SIGTERM')).toMatchObject({ code: 0, stderr: '' });
 });

@@ -65,8 +65,7 @@ describe('a fourth node', () => {
     await untilVoters([n4], ...rest);
 
     // A restart does not need the nodes that were given with --join.
-    run.kill('SIGKILL');
-    await run.ended;
+    await run.stop('SIGKILL');
     const again = new Run([...command, '--join', at(1)]);
     await again.waitForOutput(/follows|leads/);
     await untilVoters([n4], ...rest);
@@ -133,8 +132,7 @@ describe('a node that was stopped while all others were replaced', () => {
     await first.waitForOutput(/leads/);
     const second = await add(2, [n1]);
     const away = await add(3, [n1]);
-    away.kill('SIGTERM');
-    await away.ended;
+    await away.stop('SIGTERM');
     const fourth = await add(4, [n1]);
     expect((await ask([n4], 'remove', 'n1')).code).toBe(0);
     const fifth = await add(5, [n4]);
@@ -183,7 +181,6 @@ describe('a node that waits', () => {
     const health = await fetch(`http://${at(port)}/health`);
     const ready = await fetch(`http://${at(port)}/ready`);
     expect([health.status, ready.status]).toEqual([200, 503]);
-    run.kill('SIGTERM');
-    expect(await run.ended).toMatchObject({ code: 0, stderr: '' });
+    expect(await run.stop('SIGTERM')).toMatchObject({ code: 0, stderr: '' });
   });
 });

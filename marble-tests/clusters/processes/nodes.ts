@@ -36,8 +36,7 @@ export class NodeProcess {
 
   /** Waits for the end. Rejects if the node has failed. */
   async stop(signal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM'): Promise<void> {
-    this.run.kill(signal);
-    const { code } = await this.run.ended;
+    const { code } = await this.run.stop(signal);
     if (code !== (signal === 'SIGTERM' ? 0 : null)) {
       throw new Error(`${this.id} exits with ${code} after ${signal}:\n${this.run.output}`);
     }

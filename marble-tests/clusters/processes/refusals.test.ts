@@ -26,8 +26,7 @@ async function storedFolder(values: number): Promise<{ folder: string; node: str
     expect(await client.ask(put(`key ${i}`, 'v'.repeat(1000)))).toEqual({ type: 'done' });
   }
   client.close();
-  run.kill('SIGTERM');
-  expect(await run.ended).toMatchObject({ code: 0, stderr: '' });
+  expect(await run.stop('SIGTERM')).toMatchObject({ code: 0, stderr: '' });
   return { folder, node };
 }
 

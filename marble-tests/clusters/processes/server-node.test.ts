@@ -67,24 +67,21 @@ it('takes each command once on every node, through a deploy and a lost volume', 
 
   const alone = new Run(['a'], { program: join(folder, 'node.ts'), folder });
   await untilStatus(0, 503);
-  alone.kill('SIGTERM');
-  expect((await alone.ended).code).toBe(0);
+  expect((await alone.stop('SIGTERM')).code).toBe(0);
 
   const runs = [0, 1, 2].map(start);
   for (const at of [0, 1, 2]) await untilStatus(at, 200);
   page.write(secondRules, 'rules');
   for (const [at, run] of runs.entries()) {
     for (const each of [0, 1, 2]) expect(await add(each)).toBe(1);
-    run.kill('SIGTERM');
-    expect(await run.ended).toMatchObject({ code: 0, stderr: '' });
+    expect(await run.stop('SIGTERM')).toMatchObject({ code: 0, stderr: '' });
     expect(await add((at + 1) % 3)).toBe(1);
     runs[at] = start(at);
     await untilStatus(at, 200);
   }
   await until('version 2 is active', async () => (await add(0)) === 2);
 
-  runs[1]?.kill('SIGKILL');
-  await runs[1]?.ended;
+  await runs[1]?.stop('SIGKILL');
   rmSync(join(folder, 'data/b'), { recursive: true });
   expect(await add(0)).toBe(2);
   runs[1] = start(1);

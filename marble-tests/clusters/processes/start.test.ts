@@ -92,8 +92,7 @@ describe('a cluster on this machine', () => {
 
   it('stops its nodes when it is killed', async () => {
     const { leader, followers } = await cluster.live();
-    cluster.run.kill('SIGKILL');
-    await cluster.run.ended;
+    await cluster.run.stop('SIGKILL');
     const pids = [leader, ...followers].map(({ pid }) => pid);
     await expect.poll(() => pids.filter(isAlive)).toEqual([]);
     cluster = await Cluster.start({ folder: cluster.folder, ports: cluster.ports });

@@ -54,6 +54,5 @@ it('is updated with --watch, until Ctrl-C', async () => {
   await watch.waitForOutput(/Healthy/);
   process.kill(pid, 'SIGKILL');
   await watch.waitForOutput(new RegExp(`${id} does not answer: start it`));
-  watch.kill('SIGINT');
-  expect((await watch.ended).code).toBe(0);
+  expect((await watch.stop('SIGINT')).code).toBe(0);
 });

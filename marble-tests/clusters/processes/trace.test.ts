@@ -43,8 +43,7 @@ it('a trace has all runs of a node that was killed', async () => {
     const run = new Run([...args, '--snapshot-every', '10']);
     await run.waitForOutput(/leads in term/);
     await write(listen, 20);
-    run.kill('SIGKILL');
-    await run.ended;
+    await run.stop('SIGKILL');
     const text = readFileSync(trace, 'utf8');
     const { events } = replay(text.split('\n').slice(0, -1));
     expect(events.get('start')).toBe(runs);
@@ -66,8 +65,7 @@ it('a recording has all runs of a node that was killed, which can be replayed', 
     // A kill loses the lines of the last 0.2 seconds.
     const replayed = async () => String((await new Run(['replay', recording]).ended).stdout);
     await expect.poll(replayed).toMatch(new RegExp(`leader in term ${runs}, .*\\n +got +1 comm`));
-    run.kill('SIGKILL');
-    await run.ended;
+    await run.stop('SIGKILL');
   }
   const { code, stdout } = await new Run(['replay', recording]).ended;
   const steps = stdout.toString();
@@ -85,8 +83,7 @@ it('a node reports a full disk for the trace, and continues', async () => {
   await run.waitForOutput(/leads in term/);
   expect(run.output).toContain("a goes on without a trace or recording: can't write /dev/full");
   await write(listen, 3);
-  run.kill('SIGTERM');
-  expect(await run.ended).toMatchObject({ code: 0, stderr: '' });
+  expect(await run.stop('SIGTERM')).toMatchObject({ code: 0, stderr: '' });
 });
 
 it('a node with an invalid path for the trace does not start', async () => {

@@ -28,8 +28,7 @@ describe('watch', () => {
     expect((await cluster.client(['put', 'other', 'x'])).code).toBe(0);
     expect((await cluster.client(['delete', 'k1'])).code).toBe(0);
     await watch.waitForOutput(/delete k1/);
-    watch.kill('SIGINT');
-    const { code, stdout } = await watch.ended;
+    const { code, stdout } = await watch.stop('SIGINT');
     const lines = stdout.toString().trim().split('\n');
     expect([code, lines.map((line) => line.replace(/^\d+ /, ''))]).toEqual([
       ...[0, ['put k0 v0', 'put k1 v1', 'put k2 v2', 'delete k1']],
@@ -50,8 +49,7 @@ describe('watch', () => {
     const args = ['watch', '--nodes', again.nodes.join(','), '--from', '1', '--json'];
     const watch = new Run(args);
     await watch.waitForOutput(/"complete"/);
-    watch.kill('SIGINT');
-    const { code, stdout } = await watch.ended;
+    const { code, stdout } = await watch.stop('SIGINT');
     const lines = stdout.toString().trim().split('\n');
     // The keys come in any order.
     lines.splice(1, 2, ...lines.slice(1, 3).sort());

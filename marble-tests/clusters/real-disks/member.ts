@@ -41,8 +41,7 @@ export class Member {
   }
 
   async kill(): Promise<void> {
-    this.run.kill('SIGKILL');
-    await this.run.ended;
+    await this.run.stop();
   }
 
   hasFile(name: RegExp): boolean {

@@ -1,6 +1,4 @@
 /** A folder: who may use it, and which files it has. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { link, mkdir, readdir, readlink, stat, writeFile } from 'node:fs/promises';
 import type { FileHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -10,6 +8,7 @@ import { rejectForeignFolder, removeInSteps } from '../../../adapters/storage/di
 import { ownerOf } from '../../../adapters/storage/disk/log-recovery.js';
 import type { Store } from '../../../adapters/storage/store.js';
 import type { Bytes } from '../../../adapters/tools/testing/storage-model.js';
+import { Run } from '../../clusters/processes/cluster.js';
 import type { Recovered } from '../../../lib/config.js';
 import type { LogPosition } from '../../../lib/position.js';
 import { history, newFolder, openAt, opened, optionsAt, whole, written } from './history.js';
@@ -50,15 +49,12 @@ describe('the lock', () => {
       const server = require('node:net').createServer();
       server.listen(${JSON.stringify(path)}, () => console.log('held'));
     `;
-    const holder = spawn(process.execPath, ['-e', program], {
-      stdio: ['ignore', 'pipe', 'inherit'],
-    });
+    const holder = new Run([program], { program: '-e' });
     try {
-      await once(holder.stdout, 'data');
+      await holder.waitForOutput(/held/);
       await expect(openAt(folder)).rejects.toMatchObject({ reason: 'locked' });
     } finally {
-      holder.kill('SIGKILL');
-      await once(holder, 'close');
+      await holder.stop();
     }
     expect(await readdir(folder)).toContain('lock-0123456789abcdef');
     expect(await opened(folder)).toEqual(whole);
