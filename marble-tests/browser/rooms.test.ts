@@ -43,7 +43,7 @@ afterEach(async () => {
 /** Runs `rxraft relay`, and returns a function that kills it. */
 async function startCommand() {
   const run = new Run(['relay', '--listen', listen]);
-  const kill = async () => void (await run.stop());
+  const kill = () => run.stop().then(() => undefined);
   onTestFinished(kill);
   await expect.poll(() => run.output).toContain(`ws://${listen}`);
   return kill;

@@ -98,7 +98,7 @@ export class ReducerNodes<State, Command, Result = unknown> {
         allowReplayDifferences,
         store: store as never,
         network: devices.network as never,
-        clock: devices.clock as never,
+        clock: devices.clock,
         ...(timeoutMs && { timeoutMs }),
         onWarning: noop,
       });

@@ -12,8 +12,7 @@ import type { Action, Input, RaftConfig } from '../../lib/index.js';
 import { clusterOf, loop, raft } from '../../lib/index.js';
 import { json } from '../codec/commands.js';
 import { marbles } from '../marbles.js';
-import { outcomeOf } from '../stepped-time.js';
-import { pass } from '../stepped-time.js';
+import { outcomeOf, pass } from '../stepped-time.js';
 import { withFakeTimers } from './group.js';
 
 type Options = StateMachineOptions<number, number, string, never>;

@@ -24,7 +24,7 @@ export async function runScript(script: string, options: RunOptions): Promise<st
 /** Starts a command that keeps running until the end of the test. */
 export function startCommand(line: string, options: RunOptions): Run {
   const run = new Run(line, { input: 'open', isGroup: true, ...options });
-  onTestFinished(async () => void (await run.stop()));
+  onTestFinished(() => run.stop().then(() => undefined));
   return run;
 }
 
