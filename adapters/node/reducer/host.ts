@@ -2,19 +2,17 @@
 import { ConfigError } from '../../../lib/index.js';
 import { isPromise } from '../../codec/internal.js';
 import type { NodeRequest } from '../replica/protocol.js';
-import type { StartedNode } from '../replica/replica-node.js';
 import type { Identity } from '../rpc/identity.js';
 import { HostedNode } from '../server/host.js';
 import type { ProgramOptions } from '../server/program-options.js';
 import { hostOptionsOf } from '../server/program-options.js';
-import { replicaOn } from './handle.js';
-import type { ReducerMachine } from './machine.js';
 import { reducerMachine } from './machine.js';
 import { heapLimit, sharedStateSize } from '../../state-machine/internal.js';
 import type { Authorize } from '../server/security/rights.js';
 import { kindOf } from '../replica/protocol.js';
 import { VoterHeap } from './memory/voter-heap.js';
-import type { ReducerOptions, Replica, AddedName } from './options.js';
+import type { ReducerOptions, Replica } from './options.js';
+import { ReplicaStreams } from './streams.js';
 
 /** What a client may ask of a replica. */
 export type ClientRequest<Command> =
@@ -50,9 +48,7 @@ export interface ReplicaOptions<State, Command, Result>
 /** Throws a ConfigError. */
 export function hostReplica<State, Command, Result>(
   options: ReplicaOptions<State, Command, Result>,
-  Kind?: typeof ReducerMachine,
-  onStarted?: (started: StartedNode) => void,
-): Omit<Replica<State, Command, Result>, AddedName> {
+): Replica<State, Command, Result> {
   const { cluster = 'replica', maxStateBytes } = options;
   if (Reflect.get(options, 'onDisk') !== undefined) {
     const text = 'the state of a reducer is in memory: remove it, or use startApp or keyValueNode';
@@ -68,7 +64,8 @@ export function hostReplica<State, Command, Result>(
     (): unknown => machine.versions.state,
   );
   const memory = { heap, capacity: heap, shrinksState: options.shrinksState };
-  const machine = reducerMachine(options, heapLimit(memory), Kind);
+  const machine = reducerMachine(options, heapLimit(memory));
+  const streams = new ReplicaStreams(machine);
   const { codecs } = machine;
   sharedStateSize().track(machine);
   const hostOptions = {
@@ -86,9 +83,7 @@ export function hostReplica<State, Command, Result>(
       },
     },
   };
-  const started = new HostedNode(hostOptions, machine);
-  onStarted?.(started);
-  return replicaOn(started, machine);
+  return streams.createReplica(new HostedNode(hostOptions, machine));
 }
 
 function authorizer<Command>(
