@@ -7,6 +7,7 @@ import type { LogEntries } from './entries.js';
 import type { Message } from './message.js';
 import type { LogIndex, LogPosition, NodeId, Term } from './position.js';
 import type { Snapshot } from './snapshot.js';
+import type { RaftStatus } from './status.js';
 
 export type Action<C = unknown, S = unknown> =
   ClockAction | StorageAction<C, S> | NetworkAction<C, S> | StateMachineAction<C, S> | Report;
@@ -77,30 +78,15 @@ export interface StorageAction<C = unknown, S = unknown> {
   readonly hardState: HardState | null;
   readonly entries: LogEntries<C> | null;
   readonly snapshot: Snapshot<S> | null;
-}
-
-/** The recovered state with which a core started. */
-export interface CoreStart extends HardState {
-  readonly entries: LogEntries;
-}
-
-/**
- * The first `persist` of `raft` lets the store check that the core started from its content. The
- * property is not enumerable, so comparisons and copies of the action leave it out.
- */
-export interface FirstWrite {
+  /** Only in the first write. It lets a store check that the core started from its content. */
   readonly startedFrom?: CoreStart;
 }
 
-/**
- * Tells a store what is committed, so that the next run applies its entries without a leader. A
- * store puts the function on its recovered `entries`, `raft` passes it on with the first `apply`,
- * and `loop` calls it. So no operator around the storage can drop it. It is not enumerable.
- */
-export interface CommitNotes {
-  readonly noteCommitted?: (index: LogIndex) => void;
-  /** What the store offers to `stateMachine`. `raft` passes it on in its `StatusLink`. */
-  readonly forStateMachine?: object;
+/** The recovered state with which a core started. */
+export interface CoreStart extends Pick<HardState, 'currentTerm' | 'votedFor'> {
+  readonly lastPosition: LogPosition;
+  /** Where a store of rxraft has read the log. Two clusters can have logs that end alike. */
+  readonly source?: string;
 }
 
 /**
@@ -129,6 +115,7 @@ export type NetworkAction<C = unknown, S = unknown> =
 
 /** Must be handled in order, each exactly once. */
 export type StateMachineAction<C = unknown, S = unknown> =
+  | LogReport<C>
   /** Apply these entries. They are committed, and durable on this node. */
   | { readonly type: 'apply'; readonly entries: LogEntries<C> }
   /** Replace the state of the state machine: at the start, and after a snapshot was installed. */
@@ -173,6 +160,32 @@ export type StateMachineAction<C = unknown, S = unknown> =
       readonly leaderId: NodeId | null;
     };
 
+/**
+ * Tells `stateMachine` where the log ends, so that it can try commands before it proposes them.
+ * Other state machines can ignore it. It is the first action of a node. After the input
+ * `termApplied`, it also begins each turn that changes the role, the members or `triedAfter`, or
+ * rejects a proposal.
+ */
+export interface LogReport<C = unknown> {
+  readonly type: 'logReported';
+  readonly role: Role;
+  readonly currentTerm: Term;
+  readonly lastIndex: LogIndex;
+  /** No entry after this index has a command. */
+  readonly lastCommandIndex: LogIndex;
+  /** See `HardState`. */
+  readonly triedAfter: Term | null;
+  /** Only in the first report. */
+  readonly start?: {
+    /** The stored log, if leaders have tried some of its commands. */
+    readonly entries: LogEntries<C> | null;
+    /** The limit of the same name. */
+    readonly uncommittedEntries: number;
+    /** The number of the open store of rxraft whose `recovered` the node has got. */
+    readonly store: number | null;
+  };
+}
+
 /** Why a request was refused. */
 export type Refusal =
   /** Send the request to `leaderId`, if it is known. */
@@ -212,6 +225,7 @@ export type Refusal =
 
 /** Reports to subscribers. No adapter handles them. */
 export type Report =
+  | StatusReport
   | { readonly type: 'committed'; readonly commitIndex: LogIndex }
   /** The latest configuration in the log, committed or not (§6). */
   | {
@@ -225,6 +239,17 @@ export type Report =
       readonly from: NodeId | null;
       readonly reason: DropReason;
     };
+
+/** Ends each turn that has actions, if one of these fields has changed since the last report. */
+export interface StatusReport {
+  readonly type: 'statusChanged';
+  readonly status: RaftStatus;
+  /**
+   * The node leads with a priority other than 0, and has applied an entry of its own term. That
+   * entry follows all that earlier leaders have committed (§8).
+   */
+  readonly isActiveLeader: boolean;
+}
 
 export type DropReason =
   /** The message is of an older term. */

@@ -87,6 +87,11 @@ export type StateMachineInput<C = unknown, S = unknown> =
    * follower ends if its leader has another digest of the initial state.
    */
   | { readonly type: 'trialsBegun'; readonly initialDigest?: number }
+  /**
+   * The term of the last entry in the visible state, or 0. Once a state machine has sent this, an
+   * `apply` no longer counts as done for `isActiveLeader`. It starts no turn.
+   */
+  | { readonly type: 'termApplied'; readonly term: Term }
   /** Change the members: `toJointConsensus`, `toDemoted`. Answered by `accepted` or `rejected`. */
   | {
       readonly type: 'configProposed';

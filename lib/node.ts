@@ -76,19 +76,6 @@ export interface LogView<C> {
   slice(from: LogIndex, to: LogIndex): LogEntries<C>;
 }
 
-/**
- * For `selectStatus`, `whileLeader` and `stateMachine`, `roleChanged` has this as `statusLink`. A
- * copy of the action lacks it.
- */
-export interface StatusLink<C = unknown, S = unknown> {
-  /** Null when the node has ended, so that a kept action does not keep the log in memory. */
-  node: Node<C, S> | null;
-  /** See `CommitNotes`. */
-  readonly store?: object | undefined;
-  /** The term of the last entry in `state$`. Only `stateMachine` sets it. */
-  appliedTerm?: Term;
-}
-
 const { isSafeInteger } = Number;
 
 /**
@@ -285,6 +272,9 @@ export class Node<C = unknown, S = unknown> {
         return;
       case 'trialsBegun':
         onTrialsBegun(state, input.initialDigest);
+        return;
+      case 'termApplied':
+        // Only the reports of `raft` depend on it.
         return;
       case 'configProposed':
         state.answer(input.proposal, onConfigProposed(state, input.config, input.basedOn));

@@ -3,12 +3,12 @@
  */
 import type { OperatorFunction, SchedulerLike } from 'rxjs';
 import { Observable, Subscription } from 'rxjs';
-import type { Action, CommitNotes, CoreStart } from './action.js';
-import type { RaftConfig } from './config.js';
-import { emptyEntries } from './entries.js';
+import type { Action } from './action.js';
+import type { RaftConfig, StoreLink } from './config.js';
+import { lastIndex } from './entries.js';
 import type { Input } from './input.js';
-import type { StatusLink } from './node.js';
 import { Node } from './node.js';
+import { Reports } from './reports.js';
 import { hasStackRoom } from './stack.js';
 
 /**
@@ -19,6 +19,8 @@ import { hasStackRoom } from './stack.js';
  *               raft({ id: 'a', initialVoters: ['a', 'b', 'c'] })
  *     action$:  s(Csw)----(m)-(Lsmw)-----    s setElectionTimeout, m message, w persist,
  *                                            C, L roleChanged
+ *
+ * The diagram leaves out `logReported` and `statusChanged`, which describe the state of the node.
  *
  * Inputs that arrive while actions are being emitted wait in a queue, and are handled together in
  * the next turn. So actions are never reordered or nested, and a chain of synchronous answers does
@@ -62,16 +64,10 @@ export function raft<C = unknown, S = unknown>(
     new Observable((subscriber) => {
       const node = checked ?? create(config);
       checked = null;
-      let start: CoreStart | null = {
-        currentTerm: node.currentTerm,
-        votedFor: node.votedFor,
-        entries: config.entries ?? emptyEntries(node.log.snapshotPosition),
-      };
-      let { noteCommitted } = start.entries as CommitNotes;
-      const link: StatusLink<C, S> = {
-        node,
-        store: (start.entries as CommitNotes).forStateMachine,
-      };
+      const store = (Object(config.entries) as { readonly store?: StoreLink }).store;
+      const noteCommitted = config.notesCommits ? undefined : store?.noteCommitted;
+      // A public getter on `Node` could collide with a member of a program's subclass.
+      const reports = new Reports(node['state'], config, store);
       let step = Subscription.EMPTY;
       let waiting: Input<C, S>[] = [];
       let isRunning = true;
@@ -84,20 +80,17 @@ export function raft<C = unknown, S = unknown>(
         const inputs = waiting;
         waiting = [];
         for (const input of inputs) node.handle(input);
-        for (const action of node.take()) {
+        const actions = node.take();
+        if (actions.length === 0) return;
+        const log = reports.logBefore(actions);
+        if (log !== null) subscriber.next(log);
+        for (const action of actions) {
           if (subscriber.closed) return;
-          if (start !== null && action.type === 'persist') {
-            Object.defineProperty(action, 'startedFrom', { value: start });
-            start = null;
-          } else if (noteCommitted !== undefined && action.type === 'apply') {
-            Object.defineProperty(action, 'noteCommitted', { value: noteCommitted });
-            noteCommitted = undefined;
-          } else if (action.type === 'roleChanged') {
-            // Unlike `Object.defineProperty`, this does not throw for a frozen action.
-            Reflect.defineProperty(action, 'statusLink', { value: link });
-          }
-          subscriber.next(action);
+          subscriber.next(action.type === 'persist' ? reports.withStart(action) : action);
+          if (action.type === 'apply') noteCommitted?.(lastIndex(action.entries));
         }
+        const status = reports.changedStatus();
+        if (status !== null) subscriber.next(status);
       };
 
       const isTurnDue = (): boolean => !subscriber.closed && (waiting.length > 0 || node.isMoreDue);
@@ -138,14 +131,12 @@ export function raft<C = unknown, S = unknown>(
         }
       };
 
-      subscriber.add(() => {
-        step.unsubscribe();
-        link.node = null;
-      });
+      subscriber.add(() => step.unsubscribe());
       // Subscribe before the first turn, so that answers to the first actions are not lost.
       subscriber.add(
         input$.subscribe({
           next: (input) => {
+            if (input.type === 'termApplied') return reports.onTermApplied(input.term);
             waiting.push(input);
             runSoon();
           },

@@ -8,11 +8,13 @@ import { positionedEntries } from './entries.js';
 import type { PositionedEntry } from './entries.js';
 import type { LogIndex, NodeId } from './position.js';
 
+const replayed = new Set(['roleChanged', 'configChanged', 'committed', 'statusChanged']);
+
 /**
- * Like `share()`, but a late subscriber first gets the latest `roleChanged`, `configChanged` and
- * `committed`. So its selectors start with the current role, leader and commit index. The node runs
- * until its last subscriber leaves. A late subscriber gets no earlier entries: for the state, use
- * `state$` of the state machine.
+ * Like `share()`, but a late subscriber first gets the latest `roleChanged`, `configChanged`,
+ * `committed` and `statusChanged`. So its selectors start with the current role, leader, commit
+ * index and status. The node runs until its last subscriber leaves. A late subscriber gets no
+ * earlier entries: for the state, use `state$` of the state machine.
  *
  *     const action$ = loop(core, adapters).pipe(shareNode());
  *
@@ -24,10 +26,7 @@ export function shareNode<C, S>(): MonoTypeOperatorFunction<Action<C, S>> {
     const latest = new Map<string, Action<C, S>>();
     const clear = (): void => latest.clear();
     const next = (action: Action<C, S>): void => {
-      const { type } = action;
-      if (type === 'roleChanged' || type === 'configChanged' || type === 'committed') {
-        latest.set(type, action);
-      }
+      if (replayed.has(action.type)) latest.set(action.type, action);
     };
     const shared$ = action$.pipe(
       tap({ next, error: clear, complete: clear, unsubscribe: clear }),

@@ -1,13 +1,13 @@
 /** The status of a node, for health checks and metrics. */
-import type { OperatorFunction } from 'rxjs';
-import { Observable } from 'rxjs';
+import type { MonoTypeOperatorFunction, OperatorFunction } from 'rxjs';
+import { defer, distinctUntilChanged, map, pipe, tap } from 'rxjs';
 import type { Action, Role } from './action.js';
 import type { ClusterConfig } from './cluster-config.js';
 import { isMember } from './cluster-config.js';
 import { isLeaderAlive } from './election.js';
-import type { Node, StatusLink } from './node.js';
 import { isJoining } from './own-data.js';
 import type { LogIndex, NodeId, Term } from './position.js';
+import { ofType } from './selectors.js';
 import { isDiskHung } from './stall.js';
 import type { State } from './state.js';
 
@@ -48,13 +48,9 @@ export interface PeerStatus {
   readonly silentHeartbeats: number;
 }
 
-interface RefinedLink extends StatusLink {
-  refine?: (status: RaftStatus) => RaftStatus;
-}
-
 /**
  * Emits the status of the node whenever it has changed. An idle cluster whose members answer emits
- * nothing. The status is read from the running node at each action, so a change without an action,
+ * nothing. The node reports its status after each turn with actions, so a change without one,
  * such as the answer of a slower follower, shows with the next heartbeat. A node that has ended, or
  * whose timeouts `withoutCandidacy` holds back, has no actions, so its last status stays.
  * On `action$` of a replica it agrees with `status$`: the node is not ready while it loads its
@@ -64,9 +60,8 @@ interface RefinedLink extends StatusLink {
  *     selectStatus()
  *     -f----c----l-----1--2--3-      1, 2, 3: silentHeartbeats of c
  *
- * It needs the original actions of `raft` or `loop`, or `action$` of a replica. It errors with a
- * TypeError behind an operator that copies actions or leaves out `roleChanged`. So use
- * `shareNode()` instead of `share()` if you subscribe later.
+ * It errors with a TypeError if it misses `roleChanged` or `statusChanged`. So use `shareNode()`
+ * instead of `share()` if you subscribe later.
  *
  * @example
  * ```ts
@@ -83,71 +78,37 @@ interface RefinedLink extends StatusLink {
  * ```
  */
 export function selectStatus(): OperatorFunction<Action, RaftStatus> {
-  // Each subscriber gets each action, so a chain of operators would cost more than the status.
+  return pipe(
+    requireStatus('selectStatus'),
+    ofType<Action, 'statusChanged'>('statusChanged'),
+    map(({ status }) => status),
+    distinctUntilChanged(isSameStatus),
+  );
+}
+
+/** Errors instead of waiting for a status that an idle node never reports again. */
+export function requireStatus(name: string): MonoTypeOperatorFunction<Action> {
   return (action$) =>
-    new Observable((subscriber) => {
-      let link: RefinedLink | undefined;
-      let last: RaftStatus | undefined;
-      let shown: RaftStatus | undefined;
-      const show = (): void => {
-        const status = last && (link?.refine?.(last) ?? last);
-        if (status && !(shown && isSameStatus(shown, status))) subscriber.next((shown = status));
-      };
-      const error = (cause: unknown): void => {
-        show();
-        subscriber.error(cause);
-      };
-      const complete = (): void => {
-        show();
-        subscriber.complete();
-      };
-      const next = (action: Action): void => {
-        try {
-          if (action.type === 'roleChanged') link = linkOf(action);
-          // A node reports its role before it sets its first timer.
-          else if (link === undefined && action.type === 'setElectionTimeout') throw missedRole();
-          if (link?.node) last = statusOf(link.node);
-          show();
-        } catch (cause) {
-          error(cause);
-        }
-      };
-      // Adds the teardown first, so that `take` can end a node that acts during its subscription.
-      new Observable<Action>((inner) => {
-        subscriber.add(inner);
-        return action$.subscribe(inner);
-      }).subscribe({ next, error, complete });
+    defer(() => {
+      let hasRole = false;
+      let hasStatus = false;
+      let timers = 0;
+      return action$.pipe(
+        tap(({ type }) => {
+          hasRole ||= type === 'roleChanged';
+          hasStatus ||= type === 'statusChanged';
+          // The first turn of a node has its role, one timer and its status, in this order.
+          if (type !== 'setElectionTimeout' || (hasRole && (hasStatus || timers++ === 0))) return;
+          throw new TypeError(
+            `${name} needs the actions roleChanged and statusChanged: share the loop with ` +
+              'shareNode() instead of share(), and pass it without an operator that filters them',
+          );
+        }),
+      );
     });
 }
 
-/** Lets a whole node add what its core does not know to the statuses of `selectStatus`. */
-export function refineStatus(
-  roleChanged: Action,
-  refine: NonNullable<RefinedLink['refine']>,
-): void {
-  const { statusLink } = roleChanged as { readonly statusLink?: RefinedLink };
-  if (statusLink !== undefined) statusLink.refine = refine;
-}
-
-function linkOf(action: Action): StatusLink {
-  const { statusLink } = action as { readonly statusLink?: StatusLink };
-  if (statusLink !== undefined) return statusLink;
-  throw new TypeError(
-    'selectStatus needs the original actions of raft, but got a copy of roleChanged: ' +
-      'put selectStatus before the operator that copies or serializes actions',
-  );
-}
-
-function missedRole(): TypeError {
-  return new TypeError(
-    'selectStatus has missed the action roleChanged: share the loop with shareNode() instead of ' +
-      'share(), and put selectStatus before an operator that filters actions',
-  );
-}
-
-function statusOf(node: Node): RaftStatus {
-  // A public getter on `Node` could collide with a member of a program's subclass.
-  const state = node['state'];
+export function statusOf<C, S>(state: State<C, S>): RaftStatus {
   const { role, log } = state;
   return {
     role,
@@ -182,7 +143,7 @@ export function isReady<C, S>(state: State<C, S>): boolean {
   return !state.own.rejoins || (state.isVoter && log.configAt(commitIndex).voters.includes(id));
 }
 
-function isSameStatus(a: RaftStatus, b: RaftStatus): boolean {
+export function isSameStatus(a: RaftStatus, b: RaftStatus): boolean {
   return (
     a.commitIndex === b.commitIndex &&
     a.lastIndex === b.lastIndex &&

@@ -1,5 +1,5 @@
 /** Lets a store reach the `stateMachine` of its node, whatever operators are around either. */
-import type { Recovered } from '../../lib/config.js';
+import { shared } from '../shared.js';
 import type { Codec } from './values.js';
 import type { ReplayMarkStore } from './replay-marks.js';
 
@@ -15,7 +15,8 @@ export interface ForStateMachine {
   readonly prepareSnapshot?: (data: unknown) => Promise<void> | undefined;
 }
 
-/** `raft` gets the offer with `recovered`, and passes it on. It is not enumerable. */
-export function offerToStateMachine({ entries }: Recovered, value: ForStateMachine): void {
-  if (entries !== null) Object.defineProperty(entries, 'forStateMachine', { value });
-}
+/** The stores that a node writes to, by the number in its `logReported`. */
+export const storesInUse = /* @__PURE__ */ shared(
+  'storesInUse',
+  new Map<number | null, ForStateMachine>(),
+);

@@ -3,12 +3,11 @@
  */
 import type { BehaviorSubject, Observable, Subscriber } from 'rxjs';
 import { asyncScheduler, Subject } from 'rxjs';
-import type { StateMachineAction } from '../../lib/action.js';
+import type { LogReport, StateMachineAction } from '../../lib/action.js';
 import type { LogEntries, PositionedEntry } from '../../lib/entries.js';
 import { positionedEntries } from '../../lib/entries.js';
 import type { StateMachineInput } from '../../lib/input.js';
 import { ensure } from '../../lib/invariant.js';
-import type { StatusLink } from '../../lib/node.js';
 import type { LogIndex, LogPosition } from '../../lib/position.js';
 import { origin, samePosition } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
@@ -17,14 +16,15 @@ import { currentScheduler } from '../clock/turn-scheduler.js';
 import { isPromise } from '../codec/realms.js';
 import { isRefusal } from '../codec/values.js';
 import { CommandFailed, OutcomeUnknown, endsNode, warnOfUnsavedState } from '../errors.js';
-import type { ForStateMachine } from '../codec/for-state-machine.js';
+import { storesInUse } from '../codec/for-state-machine.js';
 import type { MeasuredBatch, StateMachineSettings } from './options.js';
 import { byteLength, requireOutcome } from './options.js';
 import type { Requests } from './requests.js';
 import type { BatchProposal, PendingRequest } from './pending.js';
 import { fail } from './pending.js';
+import type { CoreLink } from './trial.js';
 
-type Action<Batch, Data> = StateMachineAction<Batch, Data>;
+type Action<Batch, Data> = Exclude<StateMachineAction<Batch, Data>, LogReport>;
 
 /** How long postponed actions may block the event loop at a time. */
 const maxStepMs = 5;
@@ -53,8 +53,9 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
   private hasWarned = false;
   private isSnapshotPostponed = false;
   private isLoading = false;
-  private isLinked = false;
-  private statusLink: StatusLink | undefined;
+  private link: CoreLink | undefined;
+  /** That of the last `termApplied`. */
+  private shownTerm = 0;
   private hasHiddenChange = false;
   /** The state has commands that `applied` does not count yet. */
   private isWithinEntry = false;
@@ -100,7 +101,8 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
     subscriber.add(
       action$.subscribe({
         next: (action) => {
-          if (this.postponed !== null) this.postpone(this.postponed, action);
+          if (action.type === 'logReported') this.attempt(() => this.onLogReported(action));
+          else if (this.postponed !== null) this.postpone(this.postponed, action);
           else this.attempt(() => this.onAction(action));
         },
         error: (error: unknown) => subscriber.error(error),
@@ -138,7 +140,7 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
     }
   }
 
-  private onAction(action: StateMachineAction<Batch, Data>): void {
+  private onAction(action: Action<Batch, Data>): void {
     const { proposals, trial } = this.requests;
     switch (action.type) {
       case 'apply':
@@ -156,11 +158,11 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
         // A `restore` overtakes postponed actions.
         if (action.firstPosition.index <= this.restoredIndex)
           proposals.onRestored(this.restoredIndex);
-        trial?.onAnswer(action.proposal);
+        trial?.onAccepted(action.proposal, action.firstPosition);
         trial?.resume();
         break;
       case 'rejected':
-        if (trial?.onAnswer(action.proposal, action.reason)) proposals.withdraw(action.proposal);
+        if (trial?.onRejected(action.proposal, action.reason)) proposals.withdraw(action.proposal);
         else proposals.onRejected(action.proposal, action.reason, action.leaderId);
         trial?.resume();
         break;
@@ -178,7 +180,6 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
         this.requests.onReadRefused(action.reads, action.reason, action.leaderId);
         break;
       case 'roleChanged':
-        if (!this.isLinked) this.link(action as { readonly statusLink?: StatusLink });
         proposals.onRoleChanged(action);
         // The state at the end of the log takes memory.
         if (action.role !== 'leader') trial?.reset();
@@ -189,18 +190,18 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
     if (action.type !== 'accepted') this.requests.turns.onProgress();
   }
 
-  /** The first action of `raft` links to its log. Without that, no command can be tried. */
-  private link({ statusLink }: { readonly statusLink?: StatusLink }): void {
+  /** Without the first report of `raft`, no command can be tried. */
+  private onLogReported({ start, ...log }: LogReport<Batch>): void {
+    if (this.link) this.link.log = log;
+    if (this.link || !start || this.applied.index > 0) return;
     const { onLink, onStore, onRecovered, beginTrial } = this.settings;
-    this.isLinked = true;
-    if (statusLink === undefined || this.applied.index > 0) return;
-    this.statusLink = statusLink;
-    statusLink.appliedTerm = 0;
-    if (statusLink.store) onStore?.(statusLink.store as ForStateMachine);
-    if (statusLink.node) onRecovered?.(statusLink.node);
-    this.requests.maxEntries = statusLink.node?.limits.uncommittedEntries ?? Infinity;
-    if (beginTrial) this.requests.beginTrials(statusLink, beginTrial);
-    const input = onLink?.(statusLink, () => this.state);
+    const link = (this.link = { log, store: storesInUse.get(start.store) });
+    this.subscriber?.next({ type: 'termApplied', term: 0 });
+    if (link.store) onStore?.(link.store);
+    if (start.entries) onRecovered?.(start.entries, log.triedAfter ?? Infinity);
+    this.requests.maxEntries = start.uncommittedEntries;
+    if (beginTrial) this.requests.beginTrials(link, beginTrial);
+    const input = onLink?.(link, () => this.state);
     if (input) this.subscriber?.next(input);
   }
 
@@ -256,7 +257,9 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
       this.hasHiddenChange = false;
       this.shown = null;
       if (isNew) this.state$.next(this.state);
-      if (this.statusLink) this.statusLink.appliedTerm = this.applied.term;
+      if (this.link && this.shownTerm !== this.applied.term) {
+        this.subscriber?.next({ type: 'termApplied', term: (this.shownTerm = this.applied.term) });
+      }
       this.applied$.next(this.applied.index);
     }
     this.endEntries();

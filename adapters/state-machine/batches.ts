@@ -2,8 +2,9 @@
  * Guards the place where the commands of a user's program enter the log, so that the reducer of
  * each node gets the same command.
  */
+import type { LogEntries } from '../../lib/entries.js';
 import { positionedEntries } from '../../lib/entries.js';
-import type { Node } from '../../lib/node.js';
+import type { Term } from '../../lib/position.js';
 import {
   copyIfBytes,
   copyToDecode,
@@ -59,7 +60,7 @@ export function withGuardedBatches<State, Command, Result, Batch, Data>(
     pack: (commands, arePlain = false) => packer.pack(commands, arePlain),
     unpack,
     onStore: ({ commands }) => packer.onStore(commands as Codec<Batch> | undefined),
-    onRecovered: (node) => packer.onRecovered(node),
+    onRecovered: (entries, triedAfter) => packer.onRecovered(entries, triedAfter),
     ...(copyCommands && {
       copy: copyOf,
       prepare: (command) => prepare(command, copying),
@@ -106,8 +107,7 @@ class Packer<Command, Batch> {
    * A leader may have stored a batch, and then ended because the network's codec changes it. So
    * tried batches count as new. Older ones must reach other nodes as they always did.
    */
-  onRecovered({ log, compactedIndex, triedAfter }: Node): void {
-    const entries = log.slice(compactedIndex, log.lastPosition.index);
+  onRecovered(entries: LogEntries<Batch>, triedAfter: Term): void {
     for (const { position, entry } of positionedEntries(entries)) {
       if (entry.type !== 'command' || position.term <= triedAfter) continue;
       noteNewBatch(entry.command, this.note);

@@ -3,12 +3,10 @@
  * leader logs only the commands that have succeeded in its trial. `lib/tried.ts` tells the nodes
  * which entries have only such commands.
  */
-import type { StatusLink } from '../../lib/node.js';
 import type { LogPosition } from '../../lib/position.js';
 import { currentScheduler } from '../clock/turn-scheduler.js';
 import { differenceOf } from '../codec/difference.js';
 import { fingerprintOf } from '../codec/fingerprint.js';
-import type { ForStateMachine } from '../codec/for-state-machine.js';
 import { freeze, freezeState, isChangeInPlace } from '../codec/freeze.js';
 import { isRecord } from '../codec/realms.js';
 import { shownPosition } from '../codec/shown-position.js';
@@ -19,7 +17,7 @@ import { Unrepeatable } from './checks/unrepeatable.js';
 import type { CommandPosition, StateMachineSettings } from './options.js';
 import { requireOutcome } from './options.js';
 import type { Verdict } from './pending.js';
-import type { PackedCommands, Tip, Tried } from './trial.js';
+import type { CoreLink, PackedCommands, Tip, Tried } from './trial.js';
 
 interface Outcome<State, Result> {
   readonly state: State;
@@ -62,8 +60,7 @@ const remedy =
 export class CheckedReducer<State, Command, Result, Batch, Data> {
   readonly replay: ReplayCheck;
   private readonly check = new CommandCheck();
-  /** The link loses its node when the core ends, but delayed entries may still arrive. */
-  private node: StatusLink['node'] = null;
+  private link: CoreLink | null = null;
   private applied: () => State = () => this.settings.initialState;
 
   constructor(
@@ -80,16 +77,16 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
   }
 
   /** Returns the digest of the initial state. */
-  open(link: StatusLink, applied: () => State): number | undefined {
+  open(link: CoreLink, applied: () => State): number | undefined {
     const { allowReplayDifferences, initialState } = this.settings;
-    this.node = link.node;
+    this.link = link;
     this.applied = applied;
-    this.replay.open((link.store as ForStateMachine | undefined)?.marks, currentScheduler());
+    this.replay.open(link.store?.marks, currentScheduler());
     return allowReplayDifferences ? undefined : fingerprintOf(initialState) >>> 0;
   }
 
   close(): void {
-    this.node = null;
+    this.link = null;
     void this.replay.close();
   }
 
@@ -107,9 +104,9 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
 
   private run(state: State, command: Command, at: CommandPosition): Outcome<State, Result> {
     const { isFrozen, allowReplayDifferences, copy } = this.settings;
-    const isTried = at.term > (this.node?.triedAfter ?? Infinity);
+    const isTried = at.term > (this.link?.log.triedAfter ?? Infinity);
     try {
-      if (isFrozen && !isTried && this.node !== null) {
+      if (isFrozen && !isTried && this.link !== null) {
         const reduce = (from: State, each: Command): unknown => this.reduce(from, each, at);
         this.check.requireUnchanged(reduce, state, command, () => copy?.(command) ?? command);
       }

@@ -3,11 +3,10 @@ import type { SchedulerLike } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
 import type { LogEntries } from '../../lib/entries.js';
 import type { StateMachineInput } from '../../lib/input.js';
-import type { Node, StatusLink } from '../../lib/node.js';
-import type { LogIndex, LogPosition } from '../../lib/position.js';
+import type { LogIndex, LogPosition, Term } from '../../lib/position.js';
 import type { ForStateMachine } from '../codec/for-state-machine.js';
 import { isBareState } from './outcome.js';
-import type { Tip } from './trial.js';
+import type { CoreLink, Tip } from './trial.js';
 
 /**
  * The position of a command: its log entry, and its offset in the entry, from 0 on, because several
@@ -256,11 +255,11 @@ export interface StateMachineSettings<State, Command, Result, Batch, Data> {
   /** Begins a trial at the applied state. Absent: commands are logged without one. */
   readonly beginTrial?: () => Tip<Command, Result, Batch>;
   /** Called once, before the first entry is applied. The core gets the input that it returns. */
-  readonly onLink?: (link: StatusLink, state: () => State) => StateMachineInput<Batch, Data>;
+  readonly onLink?: (link: CoreLink, state: () => State) => StateMachineInput<Batch, Data>;
   /** Called once, before `onLink`, if the node has a store of rxraft. */
   readonly onStore?: (store: ForStateMachine) => void;
-  /** Called once, after `onStore`, with the node as it has started. */
-  readonly onRecovered?: (node: Node) => void;
+  /** Called once, after `onStore`, if leaders have tried commands of the stored log. */
+  readonly onRecovered?: (entries: LogEntries<Batch>, triedAfter: Term) => void;
   /** True if a command that this node has tried must still be unpacked, for `applied$`. */
   readonly showsCommands?: () => boolean;
   readonly shrinksState?: ((command: Command) => boolean) | undefined;

@@ -5,7 +5,6 @@
 import type { Refusal } from '../../lib/action.js';
 import type { ClusterConfig } from '../../lib/cluster-config.js';
 import type { StateMachineInput } from '../../lib/input.js';
-import type { StatusLink } from '../../lib/node.js';
 import type { LogPosition, NodeId } from '../../lib/position.js';
 import type { Receiver } from '../clock/virtual-time.js';
 import { CommandTooLarge, RequestError, NotApplied, refusalError } from '../errors.js';
@@ -13,7 +12,7 @@ import type { PreparedCommand, StateMachineSettings } from './options.js';
 import { byteLength } from './options.js';
 import type { Proposal, PendingRequest } from './pending.js';
 import { AdmissionLimit, fail, Proposals } from './pending.js';
-import type { NewEntry, Tip } from './trial.js';
+import type { CoreLink, NewEntry, Tip } from './trial.js';
 import { Trial } from './trial.js';
 import { Turns } from './turns.js';
 
@@ -56,7 +55,7 @@ export class Requests<State, Command, Result, Batch, Data> {
     this.turns.start();
   }
 
-  beginTrials(link: StatusLink, begin: () => Tip<Command, Result, Batch>): void {
+  beginTrials(link: CoreLink, begin: () => Tip<Command, Result, Batch>): void {
     this.trial = new Trial(link, begin, {
       nextNumber: () => (this.number += 1),
       send: (number, commands, entries, trial) =>

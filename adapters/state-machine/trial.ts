@@ -9,14 +9,21 @@
  *
  * A new leader waits until it has applied the commands of earlier leaders.
  */
-import type { Refusal } from '../../lib/action.js';
+import type { LogReport, Refusal } from '../../lib/action.js';
 import type { Trial as TrialPlace } from '../../lib/input.js';
-import type { Node, StatusLink } from '../../lib/node.js';
 import type { LogIndex, LogPosition } from '../../lib/position.js';
 import { origin } from '../../lib/position.js';
+import type { ForStateMachine } from '../codec/for-state-machine.js';
 import type { RequestError } from '../errors.js';
 import { whileCounting } from './checks/other-world.js';
 import type { BatchProposal, PendingRequest, Verdict } from './pending.js';
+
+/** What the state machine has of the rest of its node. */
+export interface CoreLink {
+  /** The latest report, without its `start`. */
+  log: LogReport;
+  readonly store: ForStateMachine | undefined;
+}
 
 export interface PackedCommands<Command, Batch> {
   readonly commands: readonly Command[];
@@ -86,9 +93,11 @@ export class Trial<Command, Result, Batch> {
   /** False while the state machine is within an entry, loads a snapshot, or checks its replay. */
   private isSettled = true;
   private isSending = false;
+  /** Of the last command that the core has accepted. It sends no report for that. */
+  private accepted = origin;
 
   constructor(
-    private readonly link: StatusLink,
+    private readonly link: CoreLink,
     /** Begins at the applied state. */
     private readonly begin: () => Tip<Command, Result, Batch>,
     private readonly proposer: Proposer<Result, Batch>,
@@ -117,12 +126,18 @@ export class Trial<Command, Result, Batch> {
     this.resume();
   }
 
+  onAccepted(number: number, { term, index }: LogPosition): void {
+    const entries = this.sent.get(number);
+    if (entries) this.accepted = { term, index: index + entries.length - 1 };
+    this.sent.delete(number);
+  }
+
   /** Returns true if the proposal will be tried again, so that its requests must stay pending. */
-  onAnswer(number: number, refusal?: Refusal): boolean {
+  onRejected(number: number, refusal: Refusal): boolean {
     const entries = this.sent.get(number);
     if (entries === undefined) return false;
     this.sent.delete(number);
-    if (refusal !== undefined) this.reset();
+    this.reset();
     if (refusal === 'logChanged') this.refused.push(entries);
     return refusal === 'logChanged';
   }
@@ -153,17 +168,17 @@ export class Trial<Command, Result, Batch> {
   }
 
   private sendNext(): boolean {
-    const { node } = this.link;
+    const { log } = this.link;
     if (this.refused.length > 0) {
       if (this.sent.size > 0) return false;
       this.queue = [...this.refused.splice(0), ...this.queue.slice(this.next)];
       this.next = 0;
     }
     const entries = this.queue[this.next];
-    if (entries === undefined || node === null) return false;
-    if (this.end?.position.term !== node.currentTerm || node.role !== 'leader') this.reset();
-    if (node.role === 'leader') this.end ??= this.restart(node);
-    if (node.role === 'leader' && this.end === null) return false;
+    if (entries === undefined) return false;
+    if (this.end?.position.term !== log.currentTerm || log.role !== 'leader') this.reset();
+    if (log.role === 'leader') this.end ??= this.restart(log);
+    if (log.role === 'leader' && this.end === null) return false;
     if (this.end?.tip.isReady?.(entries) === false) return false;
     Reflect.deleteProperty(this.queue, this.next++);
     if (this.next === this.queue.length) this.queue.length = this.next = 0;
@@ -173,12 +188,11 @@ export class Trial<Command, Result, Batch> {
   }
 
   /** Null while the log has, or may get, commands that are not applied. */
-  private restart({ log, compactedIndex, currentTerm: term }: Node): typeof this.end {
-    const { appliedIndex } = this;
-    const { index } = log.lastPosition;
-    if (this.sent.size > 0 || !this.isSettled || appliedIndex < compactedIndex) return null;
-    const { commands } = log.slice(appliedIndex, index);
-    if (commands?.some((command) => command !== undefined)) return null;
+  private restart({ currentTerm: term, lastIndex, lastCommandIndex }: LogReport): typeof this.end {
+    const accepted = this.accepted.term === term ? this.accepted.index : 0;
+    const isApplied = this.appliedIndex >= Math.max(lastCommandIndex, accepted);
+    if (this.sent.size > 0 || !this.isSettled || !isApplied) return null;
+    const index = Math.max(lastIndex, accepted);
     return { tip: this.begin(), position: { term, index: index + 1 } };
   }
 

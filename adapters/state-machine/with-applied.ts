@@ -56,7 +56,7 @@ export function observedMachineOf<State, Command, Result, Batch, Data>(
     ...(settings.isFrozen && { beginTrial: () => guard.around(checked.tip()) }),
     onLink: (link, state) => {
       appliedState = state;
-      currentTerm = () => link.node?.currentTerm ?? 0;
+      currentTerm = () => link.log.currentTerm;
       // Any other state may change while it is measured, and may share or hide its objects.
       if (settings.isFrozen) guard.start();
       const initialDigest = checked.open(link, state);

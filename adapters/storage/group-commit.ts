@@ -4,7 +4,7 @@
  */
 import type { ObservableInput, OperatorFunction } from 'rxjs';
 import { defer, finalize, from, identity, map, Observable } from 'rxjs';
-import type { FirstWrite, HardState, StorageAction } from '../../lib/action.js';
+import type { HardState, StorageAction } from '../../lib/action.js';
 import type { Recovered } from '../../lib/config.js';
 import type { StorageInput } from '../../lib/input.js';
 import type { LogIndex } from '../../lib/position.js';
@@ -13,9 +13,9 @@ import { shared } from '../shared.js';
 import type { SnapshotEncoding } from './snapshot-encoding.js';
 import { SnapshotEncoder } from './snapshot-encoding.js';
 import type { Codec } from '../codec/values.js';
-import { offerToStateMachine } from '../codec/for-state-machine.js';
 import type { ReplayMarkStore } from '../codec/replay-marks.js';
 import { requireStartFrom } from './start-check.js';
+import { linkStore } from './store-link.js';
 import type { Store } from './store.js';
 import { StoreError } from './store.js';
 
@@ -139,7 +139,7 @@ export function storeOf<C, S, Stored>(options: {
   let inFlight: Promise<unknown> = Promise.resolve();
   const write = (actions: readonly StorageAction<C, S>[]): Promise<void> => {
     if (closed) throw new StoreError('failed', where, 'the store is closed: open a new one');
-    isWrittenByHand ??= (actions[0] as FirstWrite).startedFrom === undefined;
+    isWrittenByHand ??= actions[0]?.startedFrom === undefined;
     const prepared = options.snapshots.prepareAll?.(actions);
     return prepared?.then(() => encodeAndWrite(actions)) ?? encodeAndWrite(actions);
   };
@@ -155,6 +155,7 @@ export function storeOf<C, S, Stored>(options: {
       if (used) throw new StoreError('locked', where, 'the store was already used: open a new one');
       used = true;
       return action$.pipe(
+        offered,
         checkStart,
         groupCommit((batch) => (inFlight = write(batch))),
         map((persisted) => encoder.report(persisted)),
@@ -178,16 +179,15 @@ export function storeOf<C, S, Stored>(options: {
     releaseTimer = setTimeout(() => void release());
   };
   const notes = noteCommitted && { noteCommitted };
-  if (noteCommitted && recovered.entries) {
+  const link = {
+    source: where,
     // A core may get `recovered` and run on another storage.
-    const value = (index: LogIndex): void => (used ? noteCommitted(index) : undefined);
-    Object.defineProperty(recovered.entries, 'noteCommitted', { value });
-  }
-  offerToStateMachine(recovered, {
+    noteCommitted: (index: LogIndex) => (used && !closed ? noteCommitted?.(index) : undefined),
+  };
+  const offered = linkStore<StorageAction<C, S>>(recovered, link, {
     commands,
-    prepareSnapshot: (data) =>
-      used && !closed ? options.snapshots.prepare?.(data as S) : undefined,
-    marks: { saved: marks.saved, note: (...note) => used && !closed && marks.note(...note) },
+    prepareSnapshot: (data) => (closed ? undefined : options.snapshots.prepare?.(data as S)),
+    marks: { saved: marks.saved, note: (...note) => !closed && marks.note(...note) },
   });
   const erasing = erase && {
     erase: async (hardState: HardState): Promise<void> => {

@@ -16,11 +16,11 @@ import type { HardState, StorageAction } from '../../lib/action.js';
 import type { Recovered } from '../../lib/config.js';
 import type { LogIndex } from '../../lib/position.js';
 import type { Snapshot } from '../../lib/snapshot.js';
-import { offerToStateMachine } from '../codec/for-state-machine.js';
 import { groupCommit } from './group-commit.js';
 import { MutableLog } from './mutable-log.js';
 import type { ReplayMarks } from '../codec/replay-marks.js';
 import { requireStartFrom } from './start-check.js';
+import { linkStore, nextNumber } from './store-link.js';
 import type { Store } from './store.js';
 import { StoreError } from './store.js';
 
@@ -40,6 +40,8 @@ export class MemoryDisk<C = unknown, S = unknown> {
   commitIndex: LogIndex = 0;
   /** What the reducer of a replica made of these entries. */
   marks: ReplayMarks | null = null;
+  /** @internal */
+  readonly source = `memory disk ${nextNumber()}`;
   private readonly held$ = new BehaviorSubject(false);
   /** The newest run, until it starts to write. */
   private newest: symbol | null = null;
@@ -155,7 +157,8 @@ export function memoryStore<C, S>(
   const { writeMs, scheduler = asyncScheduler, survivors = () => 0 } = options;
   let run = disk.open();
   const { recovered } = disk;
-  let checkStart = requireStartFrom(recovered, 'the memory disk', disk);
+  const { source } = disk;
+  let checkStart = requireStartFrom(recovered, 'the memory disk', source);
   let unwritten: StorageAction<C, S>[] = [];
   const write = (batch: readonly StorageAction<C, S>[]) =>
     concat(writeMs ? timer(writeMs(), scheduler) : EMPTY, disk.free$).pipe(
@@ -171,15 +174,20 @@ export function memoryStore<C, S>(
     unwritten = [];
     disk.end();
   };
-  offerToStateMachine(recovered, {
-    marks: { saved: disk.marks, note: (marks) => disk.isRunOf(run) && (disk.marks = marks) },
-  });
+  const offered = linkStore<StorageAction<C, S>>(
+    recovered,
+    { source },
+    {
+      marks: { saved: disk.marks, note: (marks) => disk.isRunOf(run) && (disk.marks = marks) },
+    },
+  );
   return {
     recovered,
     storage: (action$) =>
       defer(() => {
         disk.begin(run);
         const asked$ = action$.pipe(
+          offered,
           checkStart,
           tap((action) => unwritten.push(action)),
         );

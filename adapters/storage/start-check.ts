@@ -1,43 +1,38 @@
 /** A store refuses a core that did not start from its content: its writes would erase data. */
 import type { MonoTypeOperatorFunction } from 'rxjs';
 import { tap } from 'rxjs';
-import type { CoreStart, FirstWrite, StorageAction } from '../../lib/action.js';
+import type { CoreStart, StorageAction } from '../../lib/action.js';
 import type { Recovered } from '../../lib/config.js';
 import type { LogEntries } from '../../lib/entries.js';
 import { contains, lastIndex, lastPosition, termAt } from '../../lib/entries.js';
 import { origin, samePosition } from '../../lib/position.js';
-import { shared } from '../shared.js';
 import { StoreError } from './store.js';
-
-/** Where each recovered log was read. The logs of two clusters can end at the same position. */
-const sources = /* @__PURE__ */ shared('logSources', new WeakMap<LogEntries, unknown>());
 
 /**
  * Errors with a StoreError 'foreign' at the first write of a core that started with another log,
  * an earlier term, or without the saved vote. `source` identifies the folder, database or disk.
  *
- * A copy of an action does not say how its core started. It is refused if it lowers the term, or
+ * An action that a program has made lacks `startedFrom`. It is refused if it lowers the term, or
  * cuts the log as only a core without a log does.
  */
 export function requireStartFrom<C, S>(
   { currentTerm, votedFor, entries }: Recovered<C, S>,
   where: string,
-  source: unknown = where,
+  source = where,
 ): MonoTypeOperatorFunction<StorageAction<C, S>> {
   const last = entries ? lastPosition(entries) : origin;
-  if (entries && last.index > 0) sources.set(entries, source);
-  const hasLog = (log: LogEntries): boolean =>
-    samePosition(lastPosition(log), last) && (sources.get(log) ?? source) === source;
+  const hasLog = (start: CoreStart): boolean =>
+    samePosition(start.lastPosition, last) && (start.source ?? source) === source;
   const hasVote = (start: CoreStart): boolean =>
     start.currentTerm === currentTerm
       ? votedFor === null || start.votedFor === votedFor
       : start.currentTerm > currentTerm;
   let untouched = entries;
-  const fits = (action: StorageAction<C, S> & FirstWrite): boolean => {
+  const fits = (action: StorageAction<C, S>): boolean => {
     const { startedFrom, hardState } = action;
     const log = untouched;
     if (action.entries || action.snapshot) untouched = null;
-    if (startedFrom) return hasLog(startedFrom.entries) && hasVote(startedFrom);
+    if (startedFrom) return hasLog(startedFrom) && hasVote(startedFrom);
     return !(hardState && hardState.currentTerm < currentTerm) && !(log && startsOver(log, action));
   };
   return tap((action) => {

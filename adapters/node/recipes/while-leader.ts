@@ -1,7 +1,7 @@
 /** Work on the leader only, and the operators that other recipes need, too. */
 import type { Action } from '../../../lib/action.js';
-import type { Node, StatusLink } from '../../../lib/node.js';
 import type { Term } from '../../../lib/position.js';
+import { requireStatus } from '../../../lib/status.js';
 import { cancellable } from '../../clock/cancellable.js';
 import { upkeepOf } from '../../clock/node-time.js';
 import { stackSafe } from '../../clock/stack-safe.js';
@@ -41,7 +41,7 @@ const retryDelayMs = 500;
  *
  * `node` is a replica, or the actions of a `loop`. Subscribing to a loop starts it, so pipe it to
  * `shareNode()` if it has another subscriber. The result then ends with the loop, or with a
- * TypeError behind an operator that copies actions or leaves out `roleChanged`. With a state
+ * TypeError behind an operator that leaves out `roleChanged` or `statusChanged`. With a state
  * machine of your own, the work starts when that adapter has received the entries.
  *
  * A leader that is cut off works on until it steps down: after 750 ms by default, up to eight times
@@ -90,44 +90,27 @@ export function whileLeader<T>(
 }
 
 /**
- * Emits the term while the node leads and has applied an entry of that term, and otherwise null.
- * That entry follows all that earlier leaders have committed (§8). A state machine that is still
- * loading is checked again at each heartbeat.
+ * Emits the term while the node is an active leader, and otherwise null. A state machine that is
+ * still loading is checked again at each heartbeat.
  */
 function caughtUpTerms(action$: Observable<Action>): Observable<Term | null> {
   return defer(() => {
-    let link: StatusLink | undefined;
-    let leads: Term | null = null;
-    let applied: Term | undefined;
+    let term: Term | null = null;
+    let active: Term | null = null;
     return action$.pipe(
+      requireStatus('whileLeader'),
       map((action) => {
-        const { type } = action;
-        if (type === 'roleChanged') {
-          link = (action as { readonly statusLink?: StatusLink }).statusLink;
-          leads = action.role === 'leader' ? action.currentTerm : null;
+        // The work must end before the other actions of the turn, and the status comes last.
+        if (action.type === 'roleChanged') {
+          term = action.role === 'leader' ? action.currentTerm : null;
+        } else if (action.type === 'statusChanged') {
+          active = action.isActiveLeader ? action.status.term : null;
         }
-        // A node reports its role before it sets its first timer.
-        if (link === undefined && type === 'setElectionTimeout') throw missedRole();
-        if (leads === null || !link?.node || link.node['state'].priority === 0) return null;
-        if (applied !== leads) applied = link.appliedTerm ?? emittedTerm(link.node, action);
-        return applied === leads ? leads : null;
+        return active === term ? term : null;
       }),
       endWith(null),
     );
   });
-}
-
-/** The `appliedIndex` of a node is ahead of its adapter until the `apply` of the turn. */
-function emittedTerm(node: Node, { type }: Action): Term | undefined {
-  if (type !== 'apply' && type !== 'committed') return undefined;
-  return node.log.positionAt(node.appliedIndex)?.term;
-}
-
-function missedRole(): TypeError {
-  return new TypeError(
-    'whileLeader needs the original action roleChanged: share the loop with shareNode() instead ' +
-      'of share(), and pass it without an operator that copies or filters actions',
-  );
 }
 
 /**

@@ -57,13 +57,20 @@ class ObservedMachine<State, Command, Result> extends ReducerMachine<State, Comm
       this.noteVersion();
       events.flush();
     });
+    // The node has no action after its end.
+    const reportEnd = (): void => {
+      const report = tracker.takeStatusReport();
+      if (report) actions.next(report);
+    };
     tracker.status$.subscribe({
       error: (error: unknown) => {
         events.end((subscriber) => subscriber.error(error));
+        reportEnd();
         actions.error(error);
       },
       complete: () => {
         events.end((subscriber) => subscriber.complete());
+        reportEnd();
         actions.complete();
       },
     });

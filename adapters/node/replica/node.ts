@@ -9,7 +9,7 @@
  */
 import type { Observable } from 'rxjs';
 import { delayWhen, EMPTY, identity, mergeWith, pipe, race, Subject, takeUntil, tap } from 'rxjs';
-import type { Action, CommitNotes } from '../../../lib/action.js';
+import type { Action } from '../../../lib/action.js';
 import type { Priority } from '../../../lib/config.js';
 import type { Input } from '../../../lib/input.js';
 import type { Adapters } from '../../../lib/loop.js';
@@ -53,7 +53,7 @@ export interface RunningNode {
 }
 
 /** `progress$` notes an index when its commands have run. The loop would do so before that. */
-function withoutCommitNotes<Storage extends object>(storage: Storage): Storage & CommitNotes {
+function withoutCommitNotes<Storage extends object>(storage: Storage): Storage {
   return Object.assign(storage, { noteCommitted: () => undefined });
 }
 
@@ -136,7 +136,9 @@ export function buildNode<S>(
     nameHistory?.(node, recovered) ?? identity,
     tap((action) => {
       tracker.onAction(action);
-      action$.next(action);
+      const status = tracker.takeStatusReport();
+      if (status) action$.next(status);
+      if (action.type !== 'statusChanged') action$.next(action);
     }),
     alongside(node, [
       () => progress$,

@@ -9,14 +9,12 @@ import {
   Subject,
   switchMap,
 } from 'rxjs';
-import type { Action, Role } from '../../../lib/action.js';
+import type { Action, Role, StatusReport } from '../../../lib/action.js';
 import type { ClusterConfig } from '../../../lib/cluster-config.js';
 import { isMember, noCluster } from '../../../lib/cluster-config.js';
 import type { Priority } from '../../../lib/config.js';
 import type { Input } from '../../../lib/input.js';
 import type { LogIndex, NodeId, Term } from '../../../lib/position.js';
-import type { RaftStatus } from '../../../lib/status.js';
-import { refineStatus } from '../../../lib/status.js';
 import type { HealthTracker } from './health.js';
 
 export interface ReplicaStatus {
@@ -87,7 +85,9 @@ interface CoreStatus {
   readonly isLeaderAlive: () => boolean;
 }
 
+const loading = { isReady: false };
 const stopped = { role: 'follower', leaderId: null, isReady: false } as const;
+const retired = { ...stopped, peers: [] };
 
 export class StatusTracker {
   /** Shows a stopped node as a follower without a leader, and ends with the error of the node. */
@@ -126,6 +126,9 @@ export class StatusTracker {
   private core: CoreStatus = { isReady: () => false, isLeaderAlive: () => true };
   private saved: { readonly isLoading: boolean } = { isLoading: false };
   private isRetired = false;
+  /** The core's last report, and what `takeStatusReport` has last corrected in it. */
+  private report: StatusReport | undefined;
+  private correction: object | null | undefined;
   /** The identity of the history. Null until it is applied; then it never changes. */
   readonly history$ = new BehaviorSubject<string | null>(null);
 
@@ -179,7 +182,6 @@ export class StatusTracker {
     switch (action.type) {
       case 'roleChanged': {
         const { role, currentTerm: term, leaderId } = action;
-        refineStatus(action, (status) => this.refine(status));
         this.lastLeader = leaderId;
         if (leaderId !== this.leader$.value) this.leader$.next(leaderId);
         return this.set({ role, term, leaderId: this.liveLeader });
@@ -193,9 +195,22 @@ export class StatusTracker {
       }
       case 'committed':
         return this.onCommitted(action.commitIndex);
+      case 'statusChanged':
+        this.report = action;
+        this.correction = undefined;
+        return;
       default:
         return this.refresh();
     }
+  }
+
+  /** The core's `statusChanged`, corrected to agree with `status$`. Null if nothing is new. */
+  takeStatusReport(): StatusReport | null {
+    const { report } = this;
+    const correction = this.isRetired ? retired : this.hasState ? null : loading;
+    if (!report || correction === this.correction) return null;
+    this.correction = correction;
+    return correction ? { ...report, status: { ...report.status, ...correction } } : report;
   }
 
   /** Reads both at each action and each change of the status. */
@@ -287,12 +302,6 @@ export class StatusTracker {
 
   private get hasState(): boolean {
     return this.isLoaded && !this.saved.isLoading;
-  }
-
-  /** Makes a status of `selectStatus` agree with `status$`. */
-  private refine(status: RaftStatus): RaftStatus {
-    if (this.isRetired) return { ...status, ...stopped, peers: [] };
-    return this.hasState ? status : { ...status, isReady: false };
   }
 
   private onCommitted(commitIndex: LogIndex): void {

@@ -1,10 +1,10 @@
 /** The marks that show whose data a folder has: the id of its cluster, and its identity. */
-import type { FirstWrite, HardState, StorageAction } from '../../../lib/action.js';
+import type { HardState, StorageAction } from '../../../lib/action.js';
 import type { Recovered } from '../../../lib/config.js';
 import { isCopy, markAsCopy, saveIdentity } from './copy-detection.js';
 import { readMarks, writeMark } from './folder.js';
 
-type Write = Pick<StorageAction, 'sequence' | 'hardState'> & FirstWrite;
+type Write = Pick<StorageAction, 'sequence' | 'hardState' | 'startedFrom'>;
 
 export class OwnMarks {
   private hasIdentity = false;

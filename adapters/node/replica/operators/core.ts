@@ -65,6 +65,7 @@ export function coreOf<S>(
     ...(unload && { unload }),
     sizeOf,
     priority,
+    notesCommits: true,
   };
   const valuesOf = (batch: Bytes): string[] => describeBatch(machine, batch);
   const recorder =

@@ -150,7 +150,7 @@ export class Member<State, Command, Result> {
     });
     subscription.add(
       done$.subscribe({
-        next: () => this.onActionDone(),
+        next: (action) => this.onActionDone(action),
         error: (error: unknown) => this.onError(error),
         complete: () => this.onEnd(),
       }),
@@ -224,7 +224,9 @@ export class Member<State, Command, Result> {
     this.crash();
   }
 
-  private onActionDone(): void {
+  private onActionDone({ type }: SimulatedAction): void {
+    // A crash after these leaves the same data as a crash before them.
+    if (type === 'logReported' || type === 'statusChanged') return;
     this.actionsUntilCrash -= 1;
     if (this.actionsUntilCrash === 0) this.crash();
   }
