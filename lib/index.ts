@@ -37,11 +37,13 @@ export type {
   ClockAction,
   DropReason,
   HardState,
+  LogReport,
   StateMachineAction,
   NetworkAction,
   Refusal,
   Report,
   Role,
+  StatusReport,
   StorageAction,
   Waiting,
 } from './action.js';

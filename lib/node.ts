@@ -7,7 +7,7 @@ import type { Action, Refusal, Role } from './action.js';
 import type { ClusterConfig } from './cluster-config.js';
 import { onPersisted } from './commitment.js';
 import { onSnapshotReceived, onSnapshotSent, onSnapshotTaken } from './compaction.js';
-import type { Limits, RaftConfig } from './config.js';
+import type { RaftConfig } from './config.js';
 import { priorityOf } from './config.js';
 import {
   raiseTermToLimit,
@@ -170,11 +170,6 @@ export class Node<C = unknown, S = unknown> {
   /** The entries up to this index are removed from the log. The snapshot's index can be higher. */
   get compactedIndex(): LogIndex {
     return this.state.log.base.index;
-  }
-
-  /** @internal */
-  get limits(): Limits {
-    return this.state.limits;
   }
 
   /** The latest configuration in the log, or that of the snapshot. */

@@ -412,6 +412,6 @@ describe('the loop ends once, with the error, and releases all adapters, after',
     stop$.next();
     late.next({ type: 'persisted', sequence: 1 });
     late.complete();
-    expect(seen.slice(3)).toEqual(['end']);
+    expect(seen.slice(5)).toEqual(['end']);
   });
 });

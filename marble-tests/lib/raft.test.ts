@@ -1,6 +1,6 @@
 /** The operator `raft`: subscription, queue, turns and errors. */
 import type { SchedulerAction, SchedulerLike, Subscription } from 'rxjs';
-import { NEVER, Subject, VirtualTimeScheduler, of, share, take, tap } from 'rxjs';
+import { NEVER, Subject, VirtualTimeScheduler, filter, map, of, share, take, tap } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import type { RaftConfig } from '../../lib/index.js';
 import { clusterOf, InvariantError, Node, raft } from '../../lib/index.js';
@@ -50,14 +50,18 @@ const candidacy: Record<string, TestAction> = {
   k: configChanged(clusterOf(['a']), 1),
   C: roleChanged('candidate', 2, null),
   S: timer('candidate'),
-  w: persist(1, { vote: [2, 'a'] }),
+  w: persist(1, { vote: [2, 'a'], startedFrom: [1, null, at(1, 1)] }),
 };
+
+const withoutReports = filter<TestAction>(
+  ({ type }) => type !== 'logReported' && type !== 'statusChanged',
+);
 
 describe('an operator', () => {
   it(
     'starts a new node for each subscription',
     marbles((m) => {
-      const action$ = m.cold('------t----', { t: timedOut }).pipe(raft(alone));
+      const action$ = m.cold('------t----', { t: timedOut }).pipe(raft(alone), withoutReports);
       const expected = '      (fks)-(CSw)';
       m.expect(action$).toBeObservable(expected, candidacy);
       m.expect(action$).toBeObservable(expected, candidacy);
@@ -67,10 +71,13 @@ describe('an operator', () => {
   it(
     'completes with its input',
     marbles((m) => {
-      m.expect(NEVER.pipe(raft(one))).toBeObservable('(fks)', waking);
-      m.expect(m.cold<TestInput>('|').pipe(raft(one))).toBeObservable('(fks|)', waking);
+      m.expect(NEVER.pipe(raft(one), withoutReports)).toBeObservable('(fks)', waking);
+      m.expect(m.cold<TestInput>('|').pipe(raft(one), withoutReports)).toBeObservable(
+        '(fks|)',
+        waking,
+      );
       const late$ = m.cold<TestInput>('-------|');
-      m.expect(late$.pipe(raft(one))).toBeObservable('(fks)--|', waking);
+      m.expect(late$.pipe(raft(one), withoutReports)).toBeObservable('(fks)--|', waking);
       m.expect(late$).toHaveSubscriptions(['^------!']);
     }),
   );
@@ -84,11 +91,14 @@ describe('an operator', () => {
         o: rejected(2, 'notLeader'),
       };
       const both$ = of(proposed(1, 'x'), proposed(2, 'y'));
-      m.expect(both$.pipe(raft(alone))).toBeObservable('(nofks|)', actions);
+      m.expect(both$.pipe(raft(alone), withoutReports)).toBeObservable('(nofks|)', actions);
       const turn$ = m.hot('------(t|)', { t: timedOut });
       const expected = '   (fks)-(CSw|)';
-      m.expect(turn$.pipe(raft(alone))).toBeObservable(expected, actions);
-      m.expect(turn$.pipe(raft(alone, m.scheduler))).toBeObservable(expected, actions);
+      m.expect(turn$.pipe(raft(alone), withoutReports)).toBeObservable(expected, actions);
+      m.expect(turn$.pipe(raft(alone, m.scheduler), withoutReports)).toBeObservable(
+        expected,
+        actions,
+      );
     }),
   );
 
@@ -97,7 +107,11 @@ describe('an operator', () => {
     marbles((m) => {
       const input$ = m.hot<TestInput>('------#', {}, new Error('lost'));
       const expected = '          (fks)-#';
-      m.expect(input$.pipe(raft(one))).toBeObservable(expected, waking, new Error('lost'));
+      m.expect(input$.pipe(raft(one), withoutReports)).toBeObservable(
+        expected,
+        waking,
+        new Error('lost'),
+      );
     }),
   );
 
@@ -107,7 +121,7 @@ describe('an operator', () => {
       const input$ = m.hot('------t--t--', { t: timedOut });
       const stop = '        -------!';
       const expected = '    (fks)-(CSw)';
-      m.expect(input$.pipe(raft(alone)), stop).toBeObservable(expected, candidacy);
+      m.expect(input$.pipe(raft(alone), withoutReports), stop).toBeObservable(expected, candidacy);
       m.expect(input$).toHaveSubscriptions(['^------!']);
     }),
   );
@@ -115,11 +129,42 @@ describe('an operator', () => {
   it('emits nothing after it was unsubscribed during a turn', () => {
     const seen: string[] = [];
     const inputs = new Subject<TestInput>();
-    inputs.pipe(raft(one), take(2)).subscribe((action) => seen.push(action.type));
+    inputs.pipe(raft(one), withoutReports, take(2)).subscribe((action) => seen.push(action.type));
     inputs.next(timedOut);
     expect(seen).toEqual(['roleChanged', 'configChanged']);
     expect(inputs.observed).toBe(false);
   });
+});
+
+describe('the reports', () => {
+  const letters: Partial<Record<TestAction['type'], string>> = {
+    logReported: 'l',
+    statusChanged: 's',
+  };
+  const lettered = map(({ type }: TestAction) => letters[type] ?? 'x');
+  const inputs: Record<string, TestInput> = {
+    a: { type: 'termApplied', term: 0 },
+    t: timedOut,
+    p: proposed(1, 'x'),
+  };
+
+  it(
+    'begin with the log, and a turn ends with the status if that has changed',
+    marbles((m) => {
+      const input$ = m.hot('--------p-t------', inputs);
+      const expected = '    (lxxxs)-x-(xxxs)-';
+      m.expect(input$.pipe(raft(alone), lettered)).toBeObservable(expected);
+    }),
+  );
+
+  it(
+    'have the log again at a refusal or a new role, once the state machine has sent termApplied',
+    marbles((m) => {
+      const input$ = m.hot('-------ap----t------', inputs);
+      const expected = '    (lxxxs)-(lx)-(lxxxs)';
+      m.expect(input$.pipe(raft(alone), lettered)).toBeObservable(expected);
+    }),
+  );
 });
 
 describe('the queue', () => {
@@ -128,6 +173,7 @@ describe('the queue', () => {
     const seen: string[] = [];
     const action$ = inputs.pipe(
       raft(one),
+      withoutReports,
       tap((action) => {
         if (action.type === 'persist') inputs.next(persisted(action.sequence));
       }),
@@ -170,7 +216,7 @@ describe('errors', () => {
       const input$ = m.hot('------q--', { q: persisted(1) });
       const expected = '    (fks)-#';
       const error = new InvariantError('write 1 was never issued');
-      m.expect(input$.pipe(raft(one))).toBeObservable(expected, waking, error);
+      m.expect(input$.pipe(raft(one), withoutReports)).toBeObservable(expected, waking, error);
       m.expect(input$).toHaveSubscriptions(['^-----!']);
     }),
   );

@@ -34,6 +34,7 @@ import {
 } from '../../lib/index.js';
 import { marbles } from '../marbles.js';
 import { memoryInUse } from '../memory.js';
+import { timer } from './alphabet.js';
 
 const voters = ['a', 'b', 'c'];
 const digits = { 0: 0, 1: 1, 2: 2, 3: 3, 4: 4 };
@@ -174,21 +175,23 @@ const failureOf = (action$: Observable<Action>) =>
     selectStatus(),
     map(() => 'status'),
     distinctUntilChanged(),
-    catchError((error: unknown) => of(/^TypeError: .*?(copy|shareNode)/.exec(String(error))?.[1])),
+    catchError((error: unknown) => of(/^TypeError: .*?(shareNode)/.exec(String(error))?.[1])),
   );
-const outcomes = { s: 'status', c: 'copy', n: 'shareNode' };
+const outcomes = { s: 'status', n: 'shareNode' };
 
 it(
-  'it fails with the cause if roleChanged is copied or missing, and works behind other operators',
+  'it fails with the remedy if an action is missing, and works behind other operators',
   marbles((m) => {
     const { a } = cluster();
     const late = '41ms ^ 20ms !';
     const copy$ = a.action$.pipe(map((action) => ({ ...action })));
     const rest$ = a.action$.pipe(filter(({ type }) => type !== 'roleChanged'));
+    const silent$ = a.action$.pipe(filter(({ type }) => type !== 'statusChanged'));
     const shared$ = cluster(1, share).a.action$;
     m.expect(failureOf(a.action$.pipe(tap())), late).toBeObservable('41ms s', outcomes);
-    m.expect(failureOf(copy$), late).toBeObservable('41ms (c|)', outcomes);
-    m.expect(failureOf(rest$), late).toBeObservable('44ms (n|)', outcomes);
+    m.expect(failureOf(copy$), late).toBeObservable('41ms s', outcomes);
+    m.expect(failureOf(silent$), late).toBeObservable('48ms (n|)', outcomes);
+    m.expect(failureOf(rest$), late).toBeObservable('41ms s--(n|)', outcomes);
     m.expect(failureOf(shared$), late).toBeObservable('44ms (n|)', outcomes);
   }),
 );
@@ -210,12 +213,15 @@ it('a subscriber that leaves at the first status ends a node that is still start
   const types: string[] = [];
   const action$ = NEVER.pipe(
     raft({ id: 'a', initialVoters: voters }),
+    mergeMap((action) =>
+      action.type === 'statusChanged' ? [action, timer('follower')] : [action],
+    ),
     tap(({ type }) => types.push(type)),
   );
   action$.pipe(selectStatus(), take(1)).subscribe();
-  expect(types.at(-1)).toBe('roleChanged');
+  expect(types.at(-1)).toBe('statusChanged');
   action$.subscribe().unsubscribe();
-  expect(types.at(-1)).not.toBe('roleChanged');
+  expect(types.at(-1)).not.toBe('statusChanged');
 });
 
 it('a program may label roleChanged, and a subclass of Node may freeze it', () => {

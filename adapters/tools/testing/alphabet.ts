@@ -231,13 +231,17 @@ export const timer = (role: Role): TestAction => ({ type: 'setElectionTimeout', 
 export const apply = (entries: LogEntries<string>): TestAction => ({ type: 'apply', entries });
 export const committed = (commitIndex: number): TestAction => ({ type: 'committed', commitIndex });
 
-/** `vote` is [currentTerm, votedFor], and `triedAfter` if the node has one. */
+/**
+ * `vote` is [currentTerm, votedFor], and `triedAfter` if the node has one. The first write of `raft`
+ * has `startedFrom`: the term, the vote and the last position with which the node has started.
+ */
 export function persist(
   sequence: number,
   what: {
     vote?: readonly [number, string | null, number?];
     entries?: LogEntries<string>;
     snapshot?: Snapshot<string>;
+    startedFrom?: readonly [number, string | null, LogPosition];
   },
 ): TestAction {
   const { vote: saved, entries = null, snapshot = null } = what;
@@ -249,7 +253,10 @@ export function persist(
           votedFor: saved[1],
           ...(saved[2] !== undefined && { triedAfter: saved[2] }),
         };
-  return { type: 'persist', sequence, hardState, entries, snapshot };
+  const write = { type: 'persist', sequence, hardState, entries, snapshot } as const;
+  if (what.startedFrom === undefined) return write;
+  const [currentTerm, votedFor, lastPosition] = what.startedFrom;
+  return { ...write, startedFrom: { currentTerm, votedFor, lastPosition } };
 }
 
 export function send(to: string, message: Message<string>): TestAction {

@@ -2,6 +2,7 @@
 import type { Observable } from 'rxjs';
 import {
   delay,
+  filter,
   ignoreElements,
   map,
   NEVER,
@@ -160,10 +161,10 @@ it('starts an unshared loop once, and cancels the work when the loop ends', () =
 it.each([
   ['share()', share<Action>(), 5],
   [
-    'an operator that copies actions',
+    'an operator that leaves out statusChanged',
     pipe(
       shareNode(),
-      map((each: Action) => ({ ...each })),
+      filter(({ type }: Action) => type !== 'statusChanged'),
     ),
     0,
   ],

@@ -11,8 +11,7 @@ import type { LogIndex } from '../../../../lib/position.js';
 import { raft } from '../../../../lib/raft.js';
 import { isReady } from '../../../../lib/status.js';
 import { turnScheduler } from '../../../clock/turn-scheduler.js';
-import { Recorder } from '../../../trace/recorder.js';
-import { traced } from '../../../trace/trace.js';
+import type { Extensions } from '../extensions.js';
 import type { Machine } from '../machine.js';
 import { unpackBatch } from '../requests/command-log.js';
 import { timingOf } from '../timing.js';
@@ -37,14 +36,14 @@ export interface Core<S> extends Consensus<S> {
 
 /** For one subscription. Throws a ConfigError. */
 export function coreOf<S>(
-  options: NodeOptions,
+  options: NodeOptions & { readonly tracing?: Extensions['tracing'] },
   { recovered, reader }: Pick<ReplicaStore<S>, 'recovered' | 'reader'>,
   unload: Unload<Batch> | undefined,
   appliedIndex: () => LogIndex,
   commitAwaited$?: Observable<void>,
 ): Core<S> {
   const { id, initialVoters, priority = 1, scheduler = turnScheduler } = options;
-  const { trace, record: write, recordValues, machine } = options;
+  const { trace, record: write, recordValues, machine, tracing } = options;
   const sizeOf = (batch: Batch): number => batch.length;
   const voters = initialVoters.length > 0 ? { initialVoters } : {};
   const usual = defaultLimits.maxHeartbeatsWithoutQuorum;
@@ -69,7 +68,9 @@ export function coreOf<S>(
   };
   const valuesOf = (batch: Bytes): string[] => describeBatch(machine, batch);
   const recorder =
-    write && new Recorder({ write, delayMs: recordingDelayMs, ...(recordValues && { valuesOf }) });
+    write &&
+    tracing &&
+    new tracing.Recorder({ write, delayMs: recordingDelayMs, ...(recordValues && { valuesOf }) });
   // `raft` creates it at once.
   let node!: Node<Batch, S>;
   const core = raft<Batch, S>(config, scheduler ?? undefined, (valid) => {
@@ -77,12 +78,17 @@ export function coreOf<S>(
   });
   const updateRetention = (): void =>
     unload && reader?.retainAfter(Math.min(node.compactedIndex, appliedIndex()));
-  const observed = traced(
+  const batched =
     scheduler === null
       ? core
-      : batchCommitNotifications(core, scheduler, undefined, commitAwaited$),
-    trace ? Object.assign(config, { write: trace, now: Date.now, digest: digestOfBatch }) : null,
-  );
+      : batchCommitNotifications(core, scheduler, undefined, commitAwaited$);
+  const observed =
+    trace && tracing
+      ? tracing.traced(
+          batched,
+          Object.assign(config, { write: trace, now: Date.now, digest: digestOfBatch }),
+        )
+      : batched;
   const operator: typeof core = (input$) =>
     new Observable((subscriber) => {
       observed(input$).pipe(tap(updateRetention)).subscribe(subscriber);
