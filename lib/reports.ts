@@ -42,11 +42,17 @@ export class Reports<C, S> {
 
   /** The report that must precede the actions of a turn, if any. */
   logBefore(actions: readonly Action<C, S>[]): LogReport<C> | null {
+    const isDue =
+      this.triedAfter === undefined ||
+      (this.appliedTerm !== undefined &&
+        (this.triedAfter !== (this.state.tried.after ?? null) || actions.some(needsLogReport)));
+    return isDue ? this.logReport() : null;
+  }
+
+  private logReport(): LogReport<C> {
     const { role, currentTerm, log, tried, limits } = this.state;
     const triedAfter = tried.after ?? null;
     const isFirst = this.triedAfter === undefined;
-    const isDue = triedAfter !== this.triedAfter || actions.some(needsLogReport);
-    if (!isFirst && !(isDue && this.appliedTerm !== undefined)) return null;
     this.triedAfter = triedAfter;
     const { base, lastIndex } = log;
     let index = lastIndex;
