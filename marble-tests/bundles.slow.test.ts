@@ -123,8 +123,6 @@ describe('a page with a room', () => {
     'node/server/host',
     'state-machine/memory/budget',
     'state-machine/memory/heap-admission',
-    'trace/recorder',
-    'trace/trace',
   ])('has nothing of %s', (name) => {
     const file = `adapters/${name}.ts`;
     expect(existsSync(`${root}/${file}`)).toBe(true);

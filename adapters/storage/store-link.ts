@@ -1,4 +1,4 @@
-/** Connects a store with the core that gets its `recovered`, and with that node's `stateMachine`. */
+/** Connects a store with the core that gets its `recovered`, and with its `stateMachine`. */
 import type { MonoTypeOperatorFunction } from 'rxjs';
 import { tap } from 'rxjs';
 import type { Recovered, StoreLink } from '../../lib/config.js';

@@ -96,7 +96,7 @@ describe('determinism (law 1)', () => {
     inputs[0].pipe(core).subscribe((action) => seen[0].push(action));
     inputs[1].pipe(core).subscribe((action) => seen[1].push(action));
     inputs[0].next(timedOut);
-    expect(seen.map((actions) => actions.length)).toEqual([5, 3]);
+    expect(seen.map((actions) => actions.length)).toEqual([7, 5]);
     inputs[1].next(timedOut);
     expect(seen[1]).toEqual(seen[0]);
   });

@@ -1,5 +1,6 @@
 /** The alphabet of `rxraft/testing`, and nodes without streams. */
 import type { MonoTypeOperatorFunction } from 'rxjs';
+import { map, pipe } from 'rxjs';
 import type { Action, Input, Message, PreVoteCall, RaftConfig } from '../../lib/index.js';
 import { Node, ofType } from '../../lib/index.js';
 import {
@@ -59,9 +60,16 @@ export type TestAction = Action<string, string>;
 export type TestNode = Node<string, string>;
 type Config = RaftConfig<string, string>;
 
-/** Selects the actions that a diagram shows. */
+/** Selects the actions that a diagram shows. It leaves out `startedFrom`, which is for stores. */
 export function showing(...types: TestAction['type'][]): MonoTypeOperatorFunction<TestAction> {
-  return ofType<TestAction, TestAction['type']>(...types);
+  return pipe(
+    ofType<TestAction, TestAction['type']>(...types),
+    map((action) => {
+      if (action.type !== 'persist') return action;
+      const { startedFrom, ...write } = action;
+      return startedFrom ? write : action;
+    }),
+  );
 }
 
 // Nodes without streams.

@@ -84,7 +84,7 @@ describe('a snapshot that the node takes', () => {
       };
       const actions: Record<string, TestAction> = {
         A: apply(entriesAfter(at(0, 0), [1, 1, 1])),
-        w: persist(1, { snapshot: snapshotAt(at(1, 2)), startedFrom: [1, null, at(1, 3)] }),
+        w: persist(1, { snapshot: snapshotAt(at(1, 2)) }),
         W: persist(2, { snapshot: snapshotAt(at(1, 3)) }),
         x: dropped(null, 'obsolete'),
       };

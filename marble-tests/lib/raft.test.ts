@@ -2,7 +2,7 @@
 import type { SchedulerAction, SchedulerLike, Subscription } from 'rxjs';
 import { NEVER, Subject, VirtualTimeScheduler, filter, map, of, share, take, tap } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import type { RaftConfig } from '../../lib/index.js';
+import type { RaftConfig, StorageAction } from '../../lib/index.js';
 import { clusterOf, InvariantError, Node, raft } from '../../lib/index.js';
 import { hasStackRoom } from '../../lib/stack.js';
 import { marbles } from '../marbles.js';
@@ -50,7 +50,8 @@ const candidacy: Record<string, TestAction> = {
   k: configChanged(clusterOf(['a']), 1),
   C: roleChanged('candidate', 2, null),
   S: timer('candidate'),
-  w: persist(1, { vote: [2, 'a'], startedFrom: [1, null, at(1, 1)] }),
+  w: {
+ ...(persist(1, { vote: [2, 'a'] }) as StorageAction<string, string>), startedFrom: { currentTerm: 1, votedFor: null, lastPosition: at(1, 1) } },
 };
 
 const withoutReports = filter<TestAction>(

@@ -4,7 +4,7 @@
  * In a diagram: t timedOut, g a pre-vote, q and p persisted, v a vote; s setElectionTimeout,
  * F, C and L roleChanged, c configChanged, w persist, m a message.
  */
-import { EMPTY, map, Subject, tap, throwError } from 'rxjs';
+import { EMPTY, filter, map, Subject, tap, throwError } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { traced } from '../../adapters/trace/trace.js';
 import type { Action, Input, Message } from '../../lib/index.js';
@@ -150,8 +150,9 @@ describe('the lines of a node', () => {
     input$.next(persisted(1));
     expect(order).toEqual(
       [
-        ['start', 'becomeFollower', '> roleChanged', 'configuration', '> configChanged'],
-        ['> setElectionTimeout', 'append', 'persist', '> persist', 'persisted'],
+        ['start', '> logReported', 'becomeFollower', '> roleChanged'],
+        ['configuration', '> configChanged', '> setElectionTimeout'],
+        ['append', 'persist', '> persist', '> statusChanged', 'persisted'],
       ].flat(),
     );
   });
@@ -225,7 +226,8 @@ describe('a traced core', () => {
       const core = raft<string, string>(config);
       for (const each of [core, traced(core, { ...config, write })]) {
         const input$ = m.hot<NodeInput>('------q-t---g----p--v-----|', inputs);
-        const letter$ = input$.pipe(each, map(letterOf));
+        const letter$ = input$.pipe(
+ each, filter(({ type }) => type !== 'logReported' && type !== 'statusChanged'), map(letterOf));
         m.expect(letter$).toBeObservable('(Fcsw)--(sm)(Csw)m--(Lsmw)|');
       }
     }),

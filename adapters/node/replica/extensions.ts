@@ -7,8 +7,6 @@
  */
 import type { Priority } from '../../../lib/config.js';
 import type { NodeId } from '../../../lib/position.js';
-import { Recorder } from '../../trace/recorder.js';
-import { traced } from '../../trace/trace.js';
 import type { Addresses } from './duties/address-book.js';
 import { Administration } from './duties/administration.js';
 import type { nameHistory } from './duties/history-naming.js';
@@ -23,7 +21,6 @@ import { rescueState } from './state/rescue.js';
 import { answersTo } from './watch.js';
 
 const watches = { RecentCommands, answersTo };
-const tracing = { Recorder, traced };
 
 function healthOf(
   id: NodeId,
@@ -46,8 +43,6 @@ export interface Extensions {
   readonly unloader?: typeof unloader;
   /** For a network that reads from the store. That of a room sends only what is in memory. */
   readonly rescueState?: typeof rescueState;
-  /** For the options `record` and `trace`, which a room does not have. */
-  readonly tracing?: typeof tracing;
   /** A machine with a `file`, a `loader` or ranks needs it, and `unloader` too. */
   readonly largeData?: LargeData;
   /** Default: the node knows only the addresses in its applied log. */
@@ -70,5 +65,4 @@ export const clientExtensions: Extensions = {
   unloader,
   rescueState,
   healthOf,
-  tracing,
 };

@@ -74,7 +74,7 @@ export function buildNode<S>(
       ? largeData.startPriority(tracker.current.priority, recovered)
       : options.priority;
   const core = coreOf(
-    { ...options, priority, tracing: extensions.tracing },
+    { ...options, priority },
     store,
     reader && unloader?.unloading(!!options.trace),
     () => Math.min(log.appliedIndex, filed?.keeper.neededIndex ?? Infinity),

@@ -75,7 +75,6 @@ export function identify(store: RoomStore, name: string): IdentifiedStore {
   const identity: Identity = { id, history, hasLeft: mark === 'L' && store.erase !== undefined };
   const recovered = { ...store.recovered, votedFor: vote || null };
   let hardState: HardState = recovered;
-  // The first write is always a copy, because the store would refuse the core's shorter vote.
   let saved: string | undefined;
   let sequence = 0;
   const withIdentity = (write: Write): Write => {
@@ -88,7 +87,10 @@ export function identify(store: RoomStore, name: string): IdentifiedStore {
     if (write.hardState === null && text === saved) return write;
     saved = text;
     const { currentTerm, isCopy } = hardState;
-    return { ...write, hardState: { currentTerm, votedFor: text, ...(isCopy && { isCopy }) } };
+    const named = { currentTerm, votedFor: text, ...(isCopy && { isCopy }) };
+    // Without `startedFrom`, because the store would refuse the core's shorter vote.
+    const { type, entries, snapshot } = write;
+    return { type, sequence, hardState: named, entries, snapshot };
   };
 
   const lastWrite$ = new Subject<Write>();

@@ -231,17 +231,13 @@ export const timer = (role: Role): TestAction => ({ type: 'setElectionTimeout', 
 export const apply = (entries: LogEntries<string>): TestAction => ({ type: 'apply', entries });
 export const committed = (commitIndex: number): TestAction => ({ type: 'committed', commitIndex });
 
-/**
- * `vote` is [currentTerm, votedFor], and `triedAfter` if the node has one. The first write of `raft`
- * has `startedFrom`: the term, the vote and the last position with which the node has started.
- */
+/** `vote` is [currentTerm, votedFor], and `triedAfter` if the node has one. */
 export function persist(
   sequence: number,
   what: {
     vote?: readonly [number, string | null, number?];
     entries?: LogEntries<string>;
     snapshot?: Snapshot<string>;
-    startedFrom?: readonly [number, string | null, LogPosition];
   },
 ): TestAction {
   const { vote: saved, entries = null, snapshot = null } = what;
@@ -253,10 +249,7 @@ export function persist(
           votedFor: saved[1],
           ...(saved[2] !== undefined && { triedAfter: saved[2] }),
         };
-  const write = { type: 'persist', sequence, hardState, entries, snapshot } as const;
-  if (what.startedFrom === undefined) return write;
-  const [currentTerm, votedFor, lastPosition] = what.startedFrom;
-  return { ...write, startedFrom: { currentTerm, votedFor, lastPosition } };
+  return { type: 'persist', sequence, hardState, entries, snapshot };
 }
 
 export function send(to: string, message: Message<string>): TestAction {

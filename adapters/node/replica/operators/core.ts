@@ -11,7 +11,8 @@ import type { LogIndex } from '../../../../lib/position.js';
 import { raft } from '../../../../lib/raft.js';
 import { isReady } from '../../../../lib/status.js';
 import { turnScheduler } from '../../../clock/turn-scheduler.js';
-import type { Extensions } from '../extensions.js';
+import { Recorder } from '../../../trace/recorder.js';
+import { traced } from '../../../trace/trace.js';
 import type { Machine } from '../machine.js';
 import { unpackBatch } from '../requests/command-log.js';
 import { timingOf } from '../timing.js';
@@ -36,14 +37,14 @@ export interface Core<S> extends Consensus<S> {
 
 /** For one subscription. Throws a ConfigError. */
 export function coreOf<S>(
-  options: NodeOptions & { readonly tracing?: Extensions['tracing'] },
+  options: NodeOptions,
   { recovered, reader }: Pick<ReplicaStore<S>, 'recovered' | 'reader'>,
   unload: Unload<Batch> | undefined,
   appliedIndex: () => LogIndex,
   commitAwaited$?: Observable<void>,
 ): Core<S> {
   const { id, initialVoters, priority = 1, scheduler = turnScheduler } = options;
-  const { trace, record: write, recordValues, machine, tracing } = options;
+  const { trace, record: write, recordValues, machine } = options;
   const sizeOf = (batch: Batch): number => batch.length;
   const voters = initialVoters.length > 0 ? { initialVoters } : {};
   const usual = defaultLimits.maxHeartbeatsWithoutQuorum;
@@ -68,9 +69,7 @@ export function coreOf<S>(
   };
   const valuesOf = (batch: Bytes): string[] => describeBatch(machine, batch);
   const recorder =
-    write &&
-    tracing &&
-    new tracing.Recorder({ write, delayMs: recordingDelayMs, ...(recordValues && { valuesOf }) });
+    write && new Recorder({ write, delayMs: recordingDelayMs, ...(recordValues && { valuesOf }) });
   // `raft` creates it at once.
   let node!: Node<Batch, S>;
   const core = raft<Batch, S>(config, scheduler ?? undefined, (valid) => {
@@ -78,17 +77,12 @@ export function coreOf<S>(
   });
   const updateRetention = (): void =>
     unload && reader?.retainAfter(Math.min(node.compactedIndex, appliedIndex()));
-  const batched =
+  const observed = traced(
     scheduler === null
       ? core
-      : batchCommitNotifications(core, scheduler, undefined, commitAwaited$);
-  const observed =
-    trace && tracing
-      ? tracing.traced(
-          batched,
-          Object.assign(config, { write: trace, now: Date.now, digest: digestOfBatch }),
-        )
-      : batched;
+      : batchCommitNotifications(core, scheduler, undefined, commitAwaited$),
+    trace ? Object.assign(config, { write: trace, now: Date.now, digest: digestOfBatch }) : null,
+  );
   const operator: typeof core = (input$) =>
     new Observable((subscriber) => {
       observed(input$).pipe(tap(updateRetention)).subscribe(subscriber);
