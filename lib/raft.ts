@@ -136,7 +136,7 @@ export function raft<C = unknown, S = unknown>(
       subscriber.add(
         input$.subscribe({
           next: (input) => {
-            if (input.type === 'termApplied') return reports.onTermApplied(input.term);
+            if (input.type === 'termApplied') return void (reports.appliedTerm = input.term);
             waiting.push(input);
             runSoon();
           },

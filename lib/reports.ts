@@ -11,9 +11,9 @@ import type { State } from './state.js';
 import { isSameStatus, statusOf } from './status.js';
 
 export class Reports<C, S> {
-  private readonly startedFrom: CoreStart;
   /** Undefined unless the state machine sends `termApplied`. */
-  private appliedTerm: Term | undefined;
+  appliedTerm: Term | undefined;
+  private readonly startedFrom: CoreStart;
   /** That of the last `logReported`. Undefined before the first one. */
   private triedAfter: Term | null | undefined;
   private last: StatusReport | undefined;
@@ -30,10 +30,6 @@ export class Reports<C, S> {
       lastPosition: last,
       ...(store && last.index > 0 && { source: store.source }),
     };
-  }
-
-  onTermApplied(term: Term): void {
-    this.appliedTerm = term;
   }
 
   withStart(write: StorageAction<C, S>): StorageAction<C, S> {

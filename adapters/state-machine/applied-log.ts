@@ -16,7 +16,6 @@ import { currentScheduler } from '../clock/turn-scheduler.js';
 import { isPromise } from '../codec/realms.js';
 import { isRefusal } from '../codec/values.js';
 import { CommandFailed, OutcomeUnknown, endsNode, warnOfUnsavedState } from '../errors.js';
-import { storesInUse } from '../codec/for-state-machine.js';
 import type { MeasuredBatch, StateMachineSettings } from './options.js';
 import { byteLength, requireOutcome } from './options.js';
 import type { Requests } from './requests.js';
@@ -194,14 +193,12 @@ export class AppliedLog<State, Command, Result, Batch, Data> {
   private onLogReported({ start, ...log }: LogReport<Batch>): void {
     if (this.link) this.link.log = log;
     if (this.link || !start || this.applied.index > 0) return;
-    const { onLink, onStore, onRecovered, beginTrial } = this.settings;
-    const link = (this.link = { log, store: storesInUse.get(start.store) });
+    const { onLink, beginTrial } = this.settings;
+    const link = (this.link = { log });
     this.subscriber?.next({ type: 'termApplied', term: 0 });
-    if (link.store) onStore?.(link.store);
-    if (start.entries) onRecovered?.(start.entries, log.triedAfter ?? Infinity);
     this.requests.maxEntries = start.uncommittedEntries;
     if (beginTrial) this.requests.beginTrials(link, beginTrial);
-    const input = onLink?.(link, () => this.state);
+    const input = onLink?.(link, () => this.state, start);
     if (input) this.subscriber?.next(input);
   }
 

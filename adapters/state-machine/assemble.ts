@@ -10,26 +10,13 @@ import type { StateMachineSettings } from './options.js';
 import { Requests } from './requests.js';
 import type { StateMachine } from './state-machine.js';
 
+/** A replica makes the Observables of its requests by itself. */
 export function stateMachineOf<State, Command, Result, Batch, Data>(
   settings: StateMachineSettings<State, Command, Result, Batch, Data>,
-): Omit<StateMachine<State, Command, Result, Batch, Data>, 'applied$'> {
-  const requests = new Requests(settings);
-  const state$ = new BehaviorSubject(settings.initialState);
-  const log = new AppliedLog(settings, requests, state$);
+  { requests, state$, log } = partsOf(settings),
+): Omit<StateMachine<State, Command, Result, Batch, Data>, 'applied$' | 'dispatch$' | 'read$'> {
   const promised = <T>(start: (receiver: Receiver<T>) => void): Promise<T> =>
     promiseOf(start, settings.scheduler);
-  const observed = <T>(start: (receiver: Receiver<T>) => void): Observable<T> =>
-    new Observable<T>((subscriber) =>
-      start({
-        resolve: (value) =>
-          log.whenApplied(() => {
-            subscriber.next(value);
-            subscriber.complete();
-          }),
-        reject: (error) => log.whenApplied(() => subscriber.error(error)),
-      }),
-    );
-  const kept = atTheCall();
   let used = false;
   return {
     adapter: (action$) =>
@@ -45,13 +32,7 @@ export function stateMachineOf<State, Command, Result, Batch, Data>(
       }),
     requests,
     dispatch: (command) => promised((receiver) => requests.dispatch(command, receiver)),
-    dispatch$: (command) => {
-      const { copy } = settings;
-      const commandOf = copy ? kept('dispatch$', () => copy(command)) : () => command;
-      return oncePerOutcome(() => observed((receiver) => requests.dispatch(commandOf(), receiver)));
-    },
     read: () => promised((receiver) => requests.read(receiver)),
-    read$: () => observed<State>((receiver) => requests.read(receiver)).pipe(stackSafe()),
     changeConfig: (config) => promised((receiver) => requests.changeConfig(config, receiver)),
     transferLeadership: (to) => promised((receiver) => requests.transferLeadership(to, receiver)),
     createCluster: (voters) => promised((receiver) => requests.createCluster(voters, receiver)),
@@ -68,4 +49,41 @@ export function stateMachineOf<State, Command, Result, Batch, Data>(
     },
     appliedIndex$: log.applied$.asObservable(),
   };
+}
+
+export function observableMachineOf<State, Command, Result, Batch, Data>(
+  settings: StateMachineSettings<State, Command, Result, Batch, Data>,
+): Omit<StateMachine<State, Command, Result, Batch, Data>, 'applied$'> {
+  const parts = partsOf(settings);
+  const { requests, log } = parts;
+  const observed = <T>(start: (receiver: Receiver<T>) => void): Observable<T> =>
+    new Observable<T>((subscriber) =>
+      start({
+        resolve: (value) =>
+          log.whenApplied(() => {
+            subscriber.next(value);
+            subscriber.complete();
+          }),
+        reject: (error) => log.whenApplied(() => subscriber.error(error)),
+      }),
+    );
+  const kept = atTheCall();
+  return Object.assign(stateMachineOf(settings, parts), {
+    dispatch$: (command: Command) => {
+      const { copy } = settings;
+      const commandOf = copy ? kept('dispatch$', () => copy(command)) : () => command;
+      return oncePerOutcome(() =>
+        observed<Result>((receiver) => requests.dispatch(commandOf(), receiver)),
+      );
+    },
+    read$: () => observed<State>((receiver) => requests.read(receiver)).pipe(stackSafe()),
+  });
+}
+
+function partsOf<State, Command, Result, Batch, Data>(
+  settings: StateMachineSettings<State, Command, Result, Batch, Data>,
+) {
+  const requests = new Requests(settings);
+  const state$ = new BehaviorSubject(settings.initialState);
+  return { requests, state$, log: new AppliedLog(settings, requests, state$) };
 }

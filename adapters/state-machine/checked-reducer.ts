@@ -7,11 +7,12 @@ import type { LogPosition } from '../../lib/position.js';
 import { currentScheduler } from '../clock/turn-scheduler.js';
 import { differenceOf } from '../codec/difference.js';
 import { fingerprintOf } from '../codec/fingerprint.js';
+import type { ForStateMachine } from '../codec/for-state-machine.js';
 import { freeze, freezeState, isChangeInPlace } from '../codec/freeze.js';
 import { isRecord } from '../codec/realms.js';
 import { shownPosition } from '../codec/shown-position.js';
 import { CommandFailed, errorMessage, NotApplied, ReplayDiffers } from '../errors.js';
-import { CommandCheck } from './checks/command-check.js';
+import { LoggedCommandCheck } from './checks/command-check.js';
 import { ReplayCheck } from './checks/replay-check.js';
 import { Unrepeatable } from './checks/unrepeatable.js';
 import type { CommandPosition, StateMachineSettings } from './options.js';
@@ -59,7 +60,7 @@ const remedy =
 
 export class CheckedReducer<State, Command, Result, Batch, Data> {
   readonly replay: ReplayCheck;
-  private readonly check = new CommandCheck();
+  private readonly check = new LoggedCommandCheck();
   private link: CoreLink | null = null;
   private applied: () => State = () => this.settings.initialState;
 
@@ -77,11 +78,11 @@ export class CheckedReducer<State, Command, Result, Batch, Data> {
   }
 
   /** Returns the digest of the initial state. */
-  open(link: CoreLink, applied: () => State): number | undefined {
+  open(link: CoreLink, applied: () => State, store?: ForStateMachine): number | undefined {
     const { allowReplayDifferences, initialState } = this.settings;
     this.link = link;
     this.applied = applied;
-    this.replay.open(link.store?.marks, currentScheduler());
+    this.replay.open(store?.marks, currentScheduler());
     return allowReplayDifferences ? undefined : fingerprintOf(initialState) >>> 0;
   }
 

@@ -1,6 +1,7 @@
 /** The options of a state machine, their defaults and their validation. */
 import type { SchedulerLike } from 'rxjs';
 import { ConfigError } from '../../lib/config.js';
+import type { LogReport } from '../../lib/action.js';
 import type { LogEntries } from '../../lib/entries.js';
 import type { StateMachineInput } from '../../lib/input.js';
 import type { LogIndex, LogPosition, Term } from '../../lib/position.js';
@@ -255,8 +256,12 @@ export interface StateMachineSettings<State, Command, Result, Batch, Data> {
   /** Begins a trial at the applied state. Absent: commands are logged without one. */
   readonly beginTrial?: () => Tip<Command, Result, Batch>;
   /** Called once, before the first entry is applied. The core gets the input that it returns. */
-  readonly onLink?: (link: CoreLink, state: () => State) => StateMachineInput<Batch, Data>;
-  /** Called once, before `onLink`, if the node has a store of rxraft. */
+  readonly onLink?: (
+    link: CoreLink,
+    state: () => State,
+    start: NonNullable<LogReport<Batch>['start']>,
+  ) => StateMachineInput<Batch, Data>;
+  /** Called once, by `onLink`, if the node has a store of rxraft. */
   readonly onStore?: (store: ForStateMachine) => void;
   /** Called once, after `onStore`, if leaders have tried commands of the stored log. */
   readonly onRecovered?: (entries: LogEntries<Batch>, triedAfter: Term) => void;

@@ -13,16 +13,14 @@ import type { LogReport, Refusal } from '../../lib/action.js';
 import type { Trial as TrialPlace } from '../../lib/input.js';
 import type { LogIndex, LogPosition } from '../../lib/position.js';
 import { origin } from '../../lib/position.js';
-import type { ForStateMachine } from '../codec/for-state-machine.js';
 import type { RequestError } from '../errors.js';
 import { whileCounting } from './checks/other-world.js';
 import type { BatchProposal, PendingRequest, Verdict } from './pending.js';
 
-/** What the state machine has of the rest of its node. */
+/** What the state machine knows about its core. */
 export interface CoreLink {
   /** The latest report, without its `start`. */
   log: LogReport;
-  readonly store: ForStateMachine | undefined;
 }
 
 export interface PackedCommands<Command, Batch> {

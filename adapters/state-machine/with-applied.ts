@@ -3,8 +3,9 @@
  * run without this file.
  */
 import type { Term } from '../../lib/position.js';
+import { storesInUse } from '../codec/for-state-machine.js';
 import { AppliedEvents } from './applied-events.js';
-import { stateMachineOf } from './assemble.js';
+import { observableMachineOf } from './assemble.js';
 import { CheckedReducer } from './checked-reducer.js';
 import { HeapGuard } from './memory/heap-guard.js';
 import type { StateMachineSettings } from './options.js';
@@ -35,7 +36,7 @@ export function observedMachineOf<State, Command, Result, Batch, Data>(
     term: () => currentTerm(),
     resume: () => trial()?.resume(),
   });
-  const machine = stateMachineOf<State, Command, Result, Batch, Data>({
+  const machine = observableMachineOf<State, Command, Result, Batch, Data>({
     ...settings,
     reducer: (state, command, at, kept) => {
       guard.onCommand(command, unpublished++);
@@ -54,12 +55,15 @@ export function observedMachineOf<State, Command, Result, Batch, Data>(
     check: checked.replay,
     isHidden: () => checked.replay.isPending,
     ...(settings.isFrozen && { beginTrial: () => guard.around(checked.tip()) }),
-    onLink: (link, state) => {
+    onLink: (link, state, start) => {
+      const store = storesInUse.get(start.store);
+      if (store) settings.onStore?.(store);
+      if (start.entries) settings.onRecovered?.(start.entries, link.log.triedAfter ?? Infinity);
       appliedState = state;
       currentTerm = () => link.log.currentTerm;
       // Any other state may change while it is measured, and may share or hide its objects.
       if (settings.isFrozen) guard.start();
-      const initialDigest = checked.open(link, state);
+      const initialDigest = checked.open(link, state, store);
       return { type: 'trialsBegun', ...(initialDigest !== undefined && { initialDigest }) };
     },
     showsCommands: () => events.isObserved,

@@ -26,6 +26,7 @@ import { estimateSize } from '../../lib/estimate.js';
 import type { Input } from '../../lib/input.js';
 import { Node } from '../../lib/node.js';
 import type { State } from '../../lib/state.js';
+import type { Packed } from './text-writer.js';
 import { PackedJson, unpackedLength, unpackJson } from './text-writer.js';
 import type { RecordedInput } from './turn-text.js';
 import { withSizes, writeInput, writeSummary } from './turn-text.js';
@@ -65,13 +66,8 @@ interface Turn {
   readonly outcome: readonly Action[] | Error;
 }
 
-/**
- * Records the nodes that `create` makes.
- *
- *     const recorder = new Recorder({ write: traceFile({ path }).write });
- *     loop(raft({ ...config, ...store.recovered }, scheduler, recorder.create), adapters)
- */
-export class Recorder {
+/** A `Recorder` that packs its lines at any `delayMs`. So a page needs no code to unpack them. */
+export class PackingRecorder {
   /** Whether the whole state must be written again. */
   isStateDue = false;
   /** The turns that `flush` will pack. They are immutable, so they need no copy. */
@@ -83,7 +79,7 @@ export class Recorder {
   private isOver = false;
   private timer: ReturnType<typeof setTimeout> | null = null;
 
-  constructor(private readonly options: RecorderOptions) {}
+  constructor(protected readonly options: RecorderOptions) {}
 
   /** The parameter `create` of `raft`. */
   readonly create = <C, S>(config: RaftConfig<C, S>): Node<C, S> => new RecordedNode(config, this);
@@ -113,16 +109,19 @@ export class Recorder {
     if (this.timer !== null) clearTimeout(this.timer);
     this.timer = null;
     if (this.turns.length === 0) return;
-    const { delayMs = 0, stateEvery = 4 << 20 } = this.options;
+    const { stateEvery = 4 << 20 } = this.options;
     const turns = this.turns.splice(0);
     this.write(() => {
       for (const turn of turns) this.addTurn(turn);
       this.json.add`}],"node":"${this.node}"}`;
-      const packed = this.json.take();
-      return delayMs === 0 ? unpackJson(packed) : JSON.stringify(packed);
+      return this.format(this.json.take());
     });
     this.isStateDue = this.characters > stateEvery;
   };
+
+  protected format(packed: Packed): string {
+    return JSON.stringify(packed);
+  }
 
   /** Leaves the object of the turn open: the next turn or `flush` closes it. */
   private addTurn({ at, inputs, outcome }: Turn): void {
@@ -156,6 +155,18 @@ export class Recorder {
   }
 }
 
+/**
+ * Records the nodes that `create` makes.
+ *
+ *     const recorder = new Recorder({ write: traceFile({ path }).write });
+ *     loop(raft({ ...config, ...store.recovered }, scheduler, recorder.create), adapters)
+ */
+export class Recorder extends PackingRecorder {
+  protected override format(packed: Packed): string {
+    return this.options.delayMs ? super.format(packed) : unpackJson(packed);
+  }
+}
+
 class RecordedNode<C, S> extends Node<C, S> {
   private readonly sizeOf: (command: C) => number;
   private inputs: Input<C, S>[] = [];
@@ -163,7 +174,7 @@ class RecordedNode<C, S> extends Node<C, S> {
 
   constructor(
     config: RaftConfig<C, S>,
-    private readonly recorder: Recorder,
+    private readonly recorder: PackingRecorder,
   ) {
     super(config);
     this.sizeOf = config.sizeOf ?? estimateSize;

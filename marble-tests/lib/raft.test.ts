@@ -51,7 +51,9 @@ const candidacy: Record<string, TestAction> = {
   C: roleChanged('candidate', 2, null),
   S: timer('candidate'),
   w: {
- ...(persist(1, { vote: [2, 'a'] }) as StorageAction<string, string>), startedFrom: { currentTerm: 1, votedFor: null, lastPosition: at(1, 1) } },
+    ...(persist(1, { vote: [2, 'a'] }) as StorageAction<string, string>),
+    startedFrom: { currentTerm: 1, votedFor: null, lastPosition: at(1, 1) },
+  },
 };
 
 const withoutReports = filter<TestAction>(

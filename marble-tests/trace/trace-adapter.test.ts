@@ -227,7 +227,10 @@ describe('a traced core', () => {
       for (const each of [core, traced(core, { ...config, write })]) {
         const input$ = m.hot<NodeInput>('------q-t---g----p--v-----|', inputs);
         const letter$ = input$.pipe(
- each, filter(({ type }) => type !== 'logReported' && type !== 'statusChanged'), map(letterOf));
+          each,
+          filter(({ type }) => type !== 'logReported' && type !== 'statusChanged'),
+          map(letterOf),
+        );
         m.expect(letter$).toBeObservable('(Fcsw)--(sm)(Csw)m--(Lsmw)|');
       }
     }),

@@ -52,11 +52,6 @@ export interface RunningNode {
   readonly filed: Pick<FiledState<unknown>, 'finish'> | undefined;
 }
 
-/** `progress$` notes an index when its commands have run. The loop would do so before that. */
-function withoutCommitNotes<Storage extends object>(storage: Storage): Storage {
-  return Object.assign(storage, { noteCommitted: () => undefined });
-}
-
 export function buildNode<S>(
   parts: NodeParts,
   extensions: Extensions,
@@ -129,7 +124,7 @@ export function buildNode<S>(
       patience.around(parts.clock),
       delayWhen(() => race(saved.ready$, stop$)),
     ),
-    storage: withoutCommitNotes(writing),
+    storage: writing,
     network: pipe(sending, extensions.rescueState?.(snapshots, saved, upkeep) ?? identity),
     stateMachine: adapter,
   }).pipe(

@@ -21,7 +21,6 @@ import type { NodeParts, StopMode } from './node-parts.js';
 import type { Members } from './formats.js';
 import type { RunningNode } from './node.js';
 import { withStore } from './operators/with-store.js';
-import type { MemberAddress } from './requests/command-log.js';
 import { LocalClient } from './requests/local-client.js';
 import { NodeRequests } from './requests/node-requests.js';
 import { StatusTracker } from './status.js';
@@ -156,16 +155,6 @@ export class ReplicaNode {
     return this.parts.replicated.notes;
   }
 
-  /** The addresses of the applied log. */
-  get loggedAddresses(): ReadonlyMap<NodeId, string> {
-    return this.parts.replicated.addresses;
-  }
-
-  /** On the leader: writes an address to the log. Undefined until the store is open. */
-  logAddress(item: MemberAddress): Promise<unknown> | undefined {
-    return this.running?.log.dispatch(item);
-  }
-
   /** Answers a client or, with `isForwarded`, another node. Never rejects. */
   answer(request: NodeRequest, isForwarded: boolean): Promise<NodeAnswer | Failure> {
     return promiseOf(
@@ -191,11 +180,6 @@ export class ReplicaNode {
   /** The progress of loading a snapshot, from 0 to 1. Null if none is being loaded. */
   get loaded(): number | null {
     return this.running?.saved.loaded ?? null;
-  }
-
-  /** On the leader: names a non-voter that is too small for the data. */
-  get limitNotice(): string | undefined {
-    return this.running?.limits?.notice;
   }
 
   /** The status of each other member. Never rejects. */

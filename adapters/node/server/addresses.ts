@@ -12,12 +12,12 @@ export function addressBookOf(
   return new AddressBook({
     ...options,
     cluster: () => node().options.identity?.().cluster ?? '',
-    applied: () => node().loggedAddresses,
+    applied: () => node().inspect(({ replicated }) => replicated.addresses),
     appliedIndex: () => node().appliedIndex,
     ledMembers: () => {
       const { leader$, current } = node().tracker;
       return leader$.value === options.id ? uniqueNodes(current.config) : [];
     },
-    logAddress: async (item) => node().logAddress(item),
+    logAddress: async (item) => node().inspect((_, running) => running?.log.dispatch(item)),
   });
 }

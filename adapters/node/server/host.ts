@@ -338,7 +338,8 @@ export class HostedNode implements StartedNode {
   }
 
   private get warnings(): Warnings {
-    const notices = [this.machine.status().notice, this.node.limitNotice, this.olderMembers.notice];
+    const limitNotice = this.node.inspect((_, running) => running?.limits?.notice);
+    const notices = [this.machine.status().notice, limitNotice, this.olderMembers.notice];
     return {
       application: notices.filter(Boolean).join('; ') || undefined,
       ...this.security.warnings,

@@ -18,12 +18,11 @@ const deepValues = 200_000;
 const deepProbes = 16;
 
 export class CommandCheck {
-  private readonly all = new Novelty();
+  protected readonly all = new Novelty();
   /** Of the commands that have called a clock or `Math.random`. */
   private readonly suspect = new Novelty();
   /** A reducer that was caught once has each command checked. */
   private hasCaught = false;
-  private oldProbes = 0;
 
   /**
    * Returns what `reduce` returns, and throws what it throws. Also throws an Unrepeatable, or the
@@ -47,21 +46,8 @@ export class CommandCheck {
     return outcome;
   }
 
-  /** Only throws the TypeError of a change in place, for a command that is logged already. */
-  requireUnchanged<State, Command>(
-    reduce: Reduce<State, Command, unknown>,
-    state: State,
-    command: Command,
-    copy: () => Command,
-  ): void {
-    if (!this.all.isDue(command)) return;
-    this.probe(reduce, state, copy, this.oldProbes < deepProbes ? deepValues : topValues);
-    this.oldProbes += 1;
-    this.all.onPassed();
-  }
-
   /** Runs the command on a copy. Returns whether further runs on the state itself are harmless. */
-  private probe<State, Command>(
+  protected probe<State, Command>(
     reduce: Reduce<State, Command, unknown>,
     state: State,
     copy: () => Command,
@@ -80,6 +66,24 @@ export class CommandCheck {
     throw new TypeError(
       `a state can't be changed in place, as state${change.path} is: return a changed copy`,
     );
+  }
+}
+
+/** For a bare `stateMachine`, whose log may have commands that no leader has tried. */
+export class LoggedCommandCheck extends CommandCheck {
+  private oldProbes = 0;
+
+  /** Only throws the TypeError of a change in place, for a command that is logged already. */
+  requireUnchanged<State, Command>(
+    reduce: Reduce<State, Command, unknown>,
+    state: State,
+    command: Command,
+    copy: () => Command,
+  ): void {
+    if (!this.all.isDue(command)) return;
+    this.probe(reduce, state, copy, this.oldProbes < deepProbes ? deepValues : topValues);
+    this.oldProbes += 1;
+    this.all.onPassed();
   }
 }
 

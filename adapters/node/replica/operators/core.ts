@@ -11,7 +11,7 @@ import type { LogIndex } from '../../../../lib/position.js';
 import { raft } from '../../../../lib/raft.js';
 import { isReady } from '../../../../lib/status.js';
 import { turnScheduler } from '../../../clock/turn-scheduler.js';
-import { Recorder } from '../../../trace/recorder.js';
+import { PackingRecorder } from '../../../trace/recorder.js';
 import { traced } from '../../../trace/trace.js';
 import type { Machine } from '../machine.js';
 import { unpackBatch } from '../requests/command-log.js';
@@ -65,11 +65,13 @@ export function coreOf<S>(
     ...(unload && { unload }),
     sizeOf,
     priority,
+    // `progress$` notes an index when its commands have run. `raft` would do so before that.
     notesCommits: true,
   };
   const valuesOf = (batch: Bytes): string[] => describeBatch(machine, batch);
   const recorder =
-    write && new Recorder({ write, delayMs: recordingDelayMs, ...(recordValues && { valuesOf }) });
+    write &&
+    new PackingRecorder({ write, delayMs: recordingDelayMs, ...(recordValues && { valuesOf }) });
   // `raft` creates it at once.
   let node!: Node<Batch, S>;
   const core = raft<Batch, S>(config, scheduler ?? undefined, (valid) => {

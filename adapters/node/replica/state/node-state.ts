@@ -28,7 +28,7 @@ type Bytes = Uint8Array;
 export interface NodeState<S> {
   readonly log: Omit<
     StateMachine<ReplicatedState, LogItem, Bytes, Batch, S | Resumption<S>>,
-    'applied$'
+    'applied$' | 'dispatch$' | 'read$'
   >;
   /** Undefined: the state is in memory. */
   readonly filed: FiledState<S> | undefined;
