@@ -7,7 +7,9 @@ import { formatOf } from '../requests/command-log.js';
 import { applyNote, fieldsOfNote, noteOf } from './notes.js';
 
 /** The snapshot before the first entry, for programs that don't know the initial state. */
-export const initialSnapshot: readonly Uint8Array[] = [pack([snapshotFormats.versioned, 0, 0])];
+export const initialSnapshot: readonly Uint8Array[] = /* @__PURE__ */ (() => [
+  pack([snapshotFormats.versioned, 0, 0]),
+])();
 
 /** What the head says about the machine. */
 export interface MachineHead {
