@@ -1,5 +1,4 @@
 /** What the upper wings use of the core, besides `index.ts`. */
-export type { CommitNotes } from './action.js';
 export { isInstance } from './brand.js';
 export { noCluster, sameIds, validateConfig, validateNodeId } from './cluster-config.js';
 export { advanceCommit } from './commitment.js';
@@ -7,11 +6,10 @@ export { defaultLimits, neverPriority, priorityOf, recoveredOf, triedAfterOf } f
 export { isLeaderAlive } from './election.js';
 export { ensure } from './invariant.js';
 export { checkedOperator } from './loop.js';
-export type { StatusLink } from './node.js';
 export { maxFactor } from './patience.js';
 export { samePosition } from './position.js';
 export { hasQuorum, quorumValue } from './quorum.js';
 export { hasInputShape } from './shapes.js';
 export { hasStackRoom } from './stack.js';
 export { joiningVote } from './stages.js';
-export { isReady, refineStatus } from './status.js';
+export { isReady, requireStatus } from './status.js';

@@ -7,7 +7,7 @@ import type { Action, Refusal, Role } from './action.js';
 import type { ClusterConfig } from './cluster-config.js';
 import { onPersisted } from './commitment.js';
 import { onSnapshotReceived, onSnapshotSent, onSnapshotTaken } from './compaction.js';
-import type { Limits, RaftConfig } from './config.js';
+import type { RaftConfig } from './config.js';
 import { priorityOf } from './config.js';
 import {
   raiseTermToLimit,
@@ -74,19 +74,6 @@ export interface LogView<C> {
    * an InvariantError outside the log.
    */
   slice(from: LogIndex, to: LogIndex): LogEntries<C>;
-}
-
-/**
- * For `selectStatus`, `whileLeader` and `stateMachine`, `roleChanged` has this as `statusLink`. A
- * copy of the action lacks it.
- */
-export interface StatusLink<C = unknown, S = unknown> {
-  /** Null when the node has ended, so that a kept action does not keep the log in memory. */
-  node: Node<C, S> | null;
-  /** See `CommitNotes`. */
-  readonly store?: object | undefined;
-  /** The term of the last entry in `state$`. Only `stateMachine` sets it. */
-  appliedTerm?: Term;
 }
 
 const { isSafeInteger } = Number;
@@ -185,11 +172,6 @@ export class Node<C = unknown, S = unknown> {
     return this.state.log.base.index;
   }
 
-  /** @internal */
-  get limits(): Limits {
-    return this.state.limits;
-  }
-
   /** The latest configuration in the log, or that of the snapshot. */
   get config(): ClusterConfig {
     return this.state.log.latestConfig;
@@ -285,6 +267,9 @@ export class Node<C = unknown, S = unknown> {
         return;
       case 'trialsBegun':
         onTrialsBegun(state, input.initialDigest);
+        return;
+      case 'termApplied':
+        // Only the reports of `raft` depend on it.
         return;
       case 'configProposed':
         state.answer(input.proposal, onConfigProposed(state, input.config, input.basedOn));

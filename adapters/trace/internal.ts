@@ -1,5 +1,5 @@
 /** What the upper wings use of traces and recordings, besides `index.ts`. */
-export type { RecordedTurn } from './recorder.js';
+export { PackingRecorder, type RecordedTurn } from './recorder.js';
 export {
   changesOf,
   isRecording,

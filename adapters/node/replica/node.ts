@@ -10,7 +10,6 @@
 import type { Observable } from 'rxjs';
 import { delayWhen, EMPTY, identity, mergeWith, pipe, race, Subject, takeUntil, tap } from 'rxjs';
 import type { Action, Adapters, Input, Priority } from '../../../lib/index.js';
-import type { CommitNotes } from '../../../lib/internal.js';
 import { loop } from '../../../lib/index.js';
 import { alongside, onEach } from './duties/duty.js';
 import type { MemberLimits } from './duties/member-limits.js';
@@ -48,11 +47,6 @@ export interface RunningNode {
   readonly saved: Pick<SavedState<unknown>, 'isLoading' | 'loaded'>;
   readonly snapshots: Pick<Snapshots<unknown, unknown>, 'take'>;
   readonly filed: Pick<FiledState<unknown>, 'finish'> | undefined;
-}
-
-/** `progress$` notes an index when its commands have run. The loop would do so before that. */
-function withoutCommitNotes<Storage extends object>(storage: Storage): Storage & CommitNotes {
-  return Object.assign(storage, { noteCommitted: () => undefined });
 }
 
 export function buildNode<S>(
@@ -127,14 +121,16 @@ export function buildNode<S>(
       patience.around(parts.clock),
       delayWhen(() => race(saved.ready$, stop$)),
     ),
-    storage: withoutCommitNotes(writing),
+    storage: writing,
     network: pipe(sending, extensions.rescueState?.(snapshots, saved, upkeep) ?? identity),
     stateMachine: adapter,
   }).pipe(
     nameHistory?.(node, recovered) ?? identity,
     tap((action) => {
       tracker.onAction(action);
-      action$.next(action);
+      const status = tracker.takeStatusReport();
+      if (status) action$.next(status);
+      if (action.type !== 'statusChanged') action$.next(action);
     }),
     alongside(node, [
       () => progress$,

@@ -5,7 +5,8 @@ import type { Action, Input, LogIndex, Unload } from '../../../../lib/index.js';
 import { defaultLimits, isLeaderAlive, isReady } from '../../../../lib/internal.js';
 import { Node, raft } from '../../../../lib/index.js';
 import { turnScheduler } from '../../../clock/index.js';
-import { Recorder, traced } from '../../../trace/index.js';
+import { PackingRecorder } from '../../../trace/internal.js';
+import { traced } from '../../../trace/index.js';
 import type { Machine } from '../machine.js';
 import { unpackBatch } from '../requests/command-log.js';
 import { timingOf } from '../timing.js';
@@ -58,10 +59,13 @@ export function coreOf<S>(
     ...(unload && { unload }),
     sizeOf,
     priority,
+    // `progress$` notes an index when its commands have run. `raft` would do so before that.
+    notesCommits: true,
   };
   const valuesOf = (batch: Bytes): string[] => describeBatch(machine, batch);
   const recorder =
-    write && new Recorder({ write, delayMs: recordingDelayMs, ...(recordValues && { valuesOf }) });
+    write &&
+    new PackingRecorder({ write, delayMs: recordingDelayMs, ...(recordValues && { valuesOf }) });
   // `raft` creates it at once.
   let node!: Node<Batch, S>;
   const core = raft<Batch, S>(config, scheduler ?? undefined, (valid) => {
