@@ -5,7 +5,9 @@ import { dirname, join, relative, sep } from 'node:path';
 /** The folders from the top to the bottom. Imports go down this list only. */
 const floors = [
   ['tools/cli'],
-  ['tools/testing', 'tools/lab'],
+  ['tools/index'],
+  ['tools/lab'],
+  ['tools/testing'],
   ['data/app'],
   ['data/key-value'],
   ['data/archive'],
@@ -19,7 +21,8 @@ const floors = [
   ['state-machine', 'storage', 'network'],
   ['clock'],
   ['codec'],
-  ['errors', 'shared', 'pending-map'],
+  ['errors', 'pending-map'],
+  ['shared'],
   ['../lib'],
 ];
 
@@ -70,14 +73,10 @@ const folderOf = (name, list) => list.flat().find((each) => `${name}/`.startsWit
 const floorOf = (folder, list) => list.findIndex((floor) => floor.includes(folder));
 const wingOf = (name) => /^(node|data|tools)\//.exec(name)?.[1] ?? 'operator';
 
-/** The simulator and the lab use each other, and so do the loose files. */
-const sharesFloor = (folder) => /^(tools\/|errors|shared|pending-map)/.test(folder);
-
 function goesDown(from, to, list) {
   const [own, other] = [folderOf(from, list), folderOf(to, list)];
-  const steps = floorOf(other, list) - floorOf(own, list);
-  const isLoose = list === appFloors && floorOf(own, list) === 0;
-  return own === other || steps > 0 || (steps === 0 && (isLoose || sharesFloor(own)));
+  const assemblesApp = list === appFloors && floorOf(own, list) === 0;
+  return own === other || assemblesApp || floorOf(other, list) > floorOf(own, list);
 }
 
 /** The store and the key-value machine also have a door within their wing. */

@@ -7,7 +7,7 @@ import { pack } from '../../adapters/codec/message-pack.js';
 import { messageCodec } from '../../adapters/codec/messages.js';
 import type { Codec } from '../../adapters/codec/values.js';
 import { textCodec, valueCodec } from '../../adapters/codec/values.js';
-import { KeyValueCluster, ReplicaCluster } from '../../adapters/tools/testing/index.js';
+import { KeyValueCluster, ReplicaCluster } from '../../adapters/tools/index.js';
 import { entriesOf } from '../../lib/index.js';
 import { awkward } from './awkward.js';
 

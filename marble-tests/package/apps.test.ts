@@ -14,7 +14,7 @@ import type { AppClient } from '../../adapters/data/app/client/connect.js';
 import type { App, Procedure } from '../../adapters/data/app/index.js';
 import type { AppNode } from '../../adapters/data/app/node.js';
 import { startApp } from '../../adapters/data/app/node.js';
-import { AppCluster } from '../../adapters/tools/testing/index.js';
+import { AppCluster } from '../../adapters/tools/index.js';
 import { freeAddresses } from '../free-addresses.js';
 import { errorsOf, Snippets } from '../snippets.js';
 

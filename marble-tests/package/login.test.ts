@@ -3,7 +3,7 @@ import type { Server } from 'node:http';
 import { firstValueFrom } from 'rxjs';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import type { App, Procedure } from '../../adapters/data/app/index.js';
-import { AppCluster } from '../../adapters/tools/testing/index.js';
+import { AppCluster } from '../../adapters/tools/index.js';
 import { loginGuide } from '../data/app/login-guide.js';
 import { newFolder, PlainPage } from '../data/app/served.js';
 import { freeAddresses } from '../free-addresses.js';

@@ -14,7 +14,7 @@ import { memoryNetwork } from '../../adapters/network/memory-network.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import type { Store } from '../../adapters/storage/index.js';
 import { MemoryDisk, memoryStore } from '../../adapters/storage/memory-store.js';
-import { networkAcceptance, storageAcceptance } from '../../adapters/tools/testing/index.js';
+import { networkAcceptance, storageAcceptance } from '../../adapters/tools/index.js';
 import type { Action, Adapters, Input } from '../../lib/index.js';
 import { clusterOf, loop, raft, selectRole } from '../../lib/index.js';
 import { freeAddresses } from '../free-addresses.js';

@@ -6,7 +6,7 @@ import { clock } from '../../adapters/clock/clock.js';
 import { latency, memoryNetwork } from '../../adapters/network/memory-network.js';
 import { stateMachine } from '../../adapters/state-machine/state-machine.js';
 import { memoryStore } from '../../adapters/storage/memory-store.js';
-import { diagram } from '../../adapters/tools/testing/index.js';
+import { diagram } from '../../adapters/tools/index.js';
 import type { Input } from '../../lib/index.js';
 import { loop, raft } from '../../lib/index.js';
 import { Snippets } from '../snippets.js';

@@ -4,7 +4,7 @@ import { createElement } from 'react';
 import { renderToString } from 'react-dom/server';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import type { App, Procedure } from '../../adapters/data/app/index.js';
-import { AppCluster } from '../../adapters/tools/testing/index.js';
+import { AppCluster } from '../../adapters/tools/index.js';
 import { errorsOf, Snippets } from '../snippets.js';
 
 type Seats = App<App['user'], App['tables'], { hold: Procedure<'command', true> }>;

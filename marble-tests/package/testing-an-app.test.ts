@@ -1,7 +1,7 @@
 /** Compiles the files of docs/guides/testing-an-app.md, and runs its tests on the guides' apps. */
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { App } from '../../adapters/data/app/index.js';
-import { AppCluster } from '../../adapters/tools/testing/index.js';
+import { AppCluster } from '../../adapters/tools/index.js';
 import { errorsOf, Snippets } from '../snippets.js';
 
 const guide = new Snippets('docs/guides/testing-an-app.md', 'testing-an-app');

@@ -23,7 +23,7 @@ import type { Observable } from 'rxjs';
 import { merge, mergeMap, skip } from 'rxjs';
 import { it } from 'vitest';
 import { latency } from '../../adapters/network/memory-network.js';
-import { ReplicaCluster } from '../../adapters/tools/testing/index.js';
+import { ReplicaCluster } from '../../adapters/tools/index.js';
 import { selectRole } from '../../lib/index.js';
 import { marbles } from '../marbles.js';
 

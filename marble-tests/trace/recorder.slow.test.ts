@@ -1,8 +1,8 @@
 /** Recorded nodes do the same again: from their start, and from any state in the recording. */
 import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
-import type { FaultKind } from '../../adapters/tools/testing/index.js';
-import { simulate } from '../../adapters/tools/testing/index.js';
+import type { FaultKind } from '../../adapters/tools/index.js';
+import { simulate } from '../../adapters/tools/index.js';
 import { faultKinds } from '../../adapters/tools/testing/simulation/faults.js';
 import { Recorder } from '../../adapters/trace/recorder.js';
 import { replay, traceOfRecordings } from '../../adapters/trace/replay.js';

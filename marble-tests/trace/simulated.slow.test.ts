@@ -1,6 +1,6 @@
 /** Replays traces of simulated clusters: the model and the simulator must both accept each run. */
 import { expect, it } from 'vitest';
-import { simulate } from '../../adapters/tools/testing/index.js';
+import { simulate } from '../../adapters/tools/index.js';
 import { traced } from '../../adapters/trace/trace.js';
 import { raft } from '../../lib/index.js';
 import type { Line } from './line.js';

@@ -20,7 +20,7 @@ import { latency, memoryNetwork, partition } from '../../../adapters/network/mem
 import { whileLeader } from '../../../adapters/node/recipes/while-leader.js';
 import { stateMachine } from '../../../adapters/state-machine/state-machine.js';
 import { memoryStore } from '../../../adapters/storage/memory-store.js';
-import { alphabet } from '../../../adapters/tools/testing/index.js';
+import { alphabet } from '../../../adapters/tools/index.js';
 import type { Action, Input, RaftConfig } from '../../../lib/index.js';
 import { loop, ofType, raft, selectStatus, shareNode } from '../../../lib/index.js';
 import { adapterOf } from '../../../lib/loop.js';

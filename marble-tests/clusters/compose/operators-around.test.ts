@@ -24,7 +24,7 @@ import { memoryNetwork } from '../../../adapters/network/memory-network.js';
 import { customReplica } from '../../../adapters/node/reducer/custom-replica.js';
 import { stateMachine } from '../../../adapters/state-machine/state-machine.js';
 import { memoryStore } from '../../../adapters/storage/memory-store.js';
-import { alphabet } from '../../../adapters/tools/testing/index.js';
+import { alphabet } from '../../../adapters/tools/index.js';
 import type { Input, RaftConfig } from '../../../lib/index.js';
 import { clusterOf, entriesOf, lastIndex, loop, ofType, origin, raft } from '../../../lib/index.js';
 import { VirtualRelay } from '../../network/virtual-relay.js';

@@ -9,7 +9,7 @@ import {
   networkAcceptance,
   stateMachineAcceptance,
   storageAcceptance,
-} from '../../../adapters/tools/testing/index.js';
+} from '../../../adapters/tools/index.js';
 import { composable } from './parts.js';
 
 const { stores, networks } = await composable();

@@ -4,7 +4,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { cron, Refused } from '../../../adapters/data/app/index.js';
 import type { Identity } from '../../../adapters/node/rpc/identity.js';
-import type { AppClusterOptions } from '../../../adapters/tools/testing/index.js';
+import type { AppClusterOptions } from '../../../adapters/tools/index.js';
 import { app, command, task } from './journal.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 

@@ -5,8 +5,8 @@ import { z } from 'zod';
 import type { AppClient } from '../../../adapters/data/app/client/connect.js';
 import type { App, When } from '../../../adapters/data/app/index.js';
 import { defineApp, Refused, table } from '../../../adapters/data/app/index.js';
-import type { AppClusterOptions } from '../../../adapters/tools/testing/index.js';
-import { AppCluster } from '../../../adapters/tools/testing/index.js';
+import type { AppClusterOptions } from '../../../adapters/tools/index.js';
+import { AppCluster } from '../../../adapters/tools/index.js';
 
 export const { command, task, query, app } = defineApp({
   user: z.string(),

@@ -8,7 +8,7 @@ import { paged } from '../../../adapters/data/app/client/connect.js';
 import { openList } from '../../../adapters/data/app/client/paged.js';
 import type { ContextOf, Selection } from '../../../adapters/data/app/index.js';
 import { defineApp, Refused, table } from '../../../adapters/data/app/index.js';
-import { AppCluster } from '../../../adapters/tools/testing/index.js';
+import { AppCluster } from '../../../adapters/tools/index.js';
 import { timeline } from './timeline.js';
 
 const Letter = z.object({ shelf: z.string(), next: z.string(), letter: z.string() });

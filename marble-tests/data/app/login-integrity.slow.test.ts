@@ -11,7 +11,7 @@ import { tableOf } from '../../../adapters/data/app/auth/models.js';
 import type { Target } from '../../../adapters/data/app/client/api.js';
 import { targetOf } from '../../../adapters/data/app/client/api.js';
 import { defineApp } from '../../../adapters/data/app/index.js';
-import { AppCluster } from '../../../adapters/tools/testing/index.js';
+import { AppCluster } from '../../../adapters/tools/index.js';
 import { sized } from '../../search.js';
 import { ann, startLogins } from './logins.js';
 

@@ -7,7 +7,7 @@ import { z } from 'zod';
 import { ConfigError, defineLogin } from '../../../adapters/data/app/auth/index.js';
 import { Reader } from '../../../adapters/data/app/data/reader.js';
 import { defineApp } from '../../../adapters/data/app/index.js';
-import { AppCluster } from '../../../adapters/tools/testing/index.js';
+import { AppCluster } from '../../../adapters/tools/index.js';
 import { marbles } from '../../marbles.js';
 import { ann, startLogins, team } from './logins.js';
 

@@ -3,7 +3,7 @@ import { defer, noop } from 'rxjs';
 import { it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { defineApp, table } from '../../../adapters/data/app/index.js';
-import { AppCluster } from '../../../adapters/tools/testing/index.js';
+import { AppCluster } from '../../../adapters/tools/index.js';
 import { timeline } from './timeline.js';
 
 /** `note` appends a digit to the table `held`, and a letter to the table `free`. */

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { z } from 'zod';
 import type { AppError } from '../../../adapters/data/app/index.js';
 import { defineApp, table } from '../../../adapters/data/app/index.js';
-import type { AppClusterOptions } from '../../../adapters/tools/testing/index.js';
+import type { AppClusterOptions } from '../../../adapters/tools/index.js';
 import { SteppedCluster, upTo } from './stepped-cluster.js';
 
 const { app, command, task } = defineApp({ user: z.string(), tables: { made: table(z.int()) } });

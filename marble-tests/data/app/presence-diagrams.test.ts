@@ -1,7 +1,7 @@
 /** How long a record of presence lasts. See timeline.ts. */
 import { ignoreElements, map, Subject, switchMap, distinctUntilChanged } from 'rxjs';
 import { it } from 'vitest';
-import { AppCluster } from '../../../adapters/tools/testing/index.js';
+import { AppCluster } from '../../../adapters/tools/index.js';
 import { timeline } from './timeline.js';
 import { tracker } from './tracker.js';
 

@@ -4,7 +4,7 @@ import { distinctUntilChanged, filter, map, merge, of } from 'rxjs';
 import { it } from 'vitest';
 import { paged } from '../../../adapters/data/app/client/connect.js';
 import { whileLeader } from '../../../adapters/node/recipes/index.js';
-import { AppCluster } from '../../../adapters/tools/testing/index.js';
+import { AppCluster } from '../../../adapters/tools/index.js';
 import { startJournal } from './journal.js';
 import { ann, notes } from './notes.js';
 import { timeline } from './timeline.js';

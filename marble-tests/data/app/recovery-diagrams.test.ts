@@ -7,8 +7,8 @@ import { optimistic, paged, withRefusals } from '../../../adapters/data/app/clie
 import { openQuery } from '../../../adapters/data/app/client/hooks/subscription.js';
 import type { ContextOf } from '../../../adapters/data/app/index.js';
 import { defineApp, Refused, table } from '../../../adapters/data/app/index.js';
-import type { AppClusterOptions } from '../../../adapters/tools/testing/index.js';
-import { AppCluster } from '../../../adapters/tools/testing/index.js';
+import type { AppClusterOptions } from '../../../adapters/tools/index.js';
+import { AppCluster } from '../../../adapters/tools/index.js';
 import { disksOf } from './journal.js';
 import { timeline } from './timeline.js';
 

@@ -3,7 +3,7 @@ import { firstValueFrom } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { defineApp, table } from '../../../adapters/data/app/index.js';
-import { AppCluster } from '../../../adapters/tools/testing/index.js';
+import { AppCluster } from '../../../adapters/tools/index.js';
 
 const Post = z.object({ text: z.string(), tags: z.string().array(), words: z.string().array() });
 const tables = {

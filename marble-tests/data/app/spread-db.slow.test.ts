@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { defineLogin } from '../../../adapters/data/app/auth/index.js';
 import type { ContextOf } from '../../../adapters/data/app/index.js';
 import { defineApp, table, triggerState } from '../../../adapters/data/app/index.js';
-import { AppCluster } from '../../../adapters/tools/testing/index.js';
+import { AppCluster } from '../../../adapters/tools/index.js';
 
 const { app, command, query, trigger } = defineApp({
   user: z.string(),

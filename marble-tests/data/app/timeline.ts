@@ -14,7 +14,7 @@ import type { RunHelpers } from 'rxjs/testing';
 import { TestScheduler } from 'rxjs/testing';
 import { expect } from 'vitest';
 import type { App, AppError } from '../../../adapters/data/app/index.js';
-import type { AppCluster } from '../../../adapters/tools/testing/index.js';
+import type { AppCluster } from '../../../adapters/tools/index.js';
 import { compareDiagrams } from '../../../adapters/tools/testing/diagrams.js';
 
 type Cluster = Pick<AppCluster<App>, 'cut$' | 'ids'> & {

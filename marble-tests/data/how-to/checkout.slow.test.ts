@@ -3,7 +3,7 @@ import type { AddressInfo } from 'node:net';
 import express from 'express';
 import { noop } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { AppCluster } from '../../../adapters/tools/testing/index.js';
+import { AppCluster } from '../../../adapters/tools/index.js';
 import { programOf } from './page.js';
 import { load, Shop } from './shop.js';
 

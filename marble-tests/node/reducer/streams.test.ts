@@ -4,7 +4,7 @@ import { distinctUntilChanged, map, mergeMap, onErrorResumeNext, timer } from 'r
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { valueCodec } from '../../../adapters/codec/values.js';
 import type { AppliedEvent } from '../../../adapters/node/reducer/custom-replica.js';
-import { ReplicaCluster } from '../../../adapters/tools/testing/index.js';
+import { ReplicaCluster } from '../../../adapters/tools/index.js';
 import { selectLeader, selectStatus } from '../../../lib/index.js';
 import { marbles } from '../../marbles.js';
 import { outcomeOf } from '../../stepped-time.js';

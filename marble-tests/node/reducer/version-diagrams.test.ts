@@ -17,7 +17,7 @@ import { jobs, removeJob } from '../../../adapters/node/recipes/jobs.js';
 import type { Replica } from '../../../adapters/node/reducer/options.js';
 import { room } from '../../../adapters/node/room/room.js';
 import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
-import { diagram, ReplicaCluster } from '../../../adapters/tools/testing/index.js';
+import { diagram, ReplicaCluster } from '../../../adapters/tools/index.js';
 
 /** Each version answers with its number, and with all commands so far. */
 const rules = (version: number) => ({

@@ -11,7 +11,7 @@ import type { CustomReplicaOptions } from '../../../adapters/node/reducer/custom
 import { customReplica } from '../../../adapters/node/reducer/custom-replica.js';
 import { withPurpose } from '../../../adapters/node/replica/requests/purpose.js';
 import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
-import { Random } from '../../../adapters/tools/testing/index.js';
+import { Random } from '../../../adapters/tools/index.js';
 import { VirtualRelay } from '../../network/virtual-relay.js';
 
 type Options = CustomReplicaOptions<string[], string, number>;

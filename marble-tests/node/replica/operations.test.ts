@@ -5,7 +5,7 @@ import { ChangeRefused, NotApplied, NotLeader } from '../../../adapters/errors.j
 import type { ReplicaBackup } from '../../../adapters/node/replica/operations.js';
 import { seedStore } from '../../../adapters/storage/seed-store.js';
 import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
-import type { ReplicaClusterOptions } from '../../../adapters/tools/testing/index.js';
+import type { ReplicaClusterOptions } from '../../../adapters/tools/index.js';
 import { outcomeOf, pass, settle } from '../../stepped-time.js';
 import { ReplicaCluster } from './replica-cluster.js';
 

@@ -4,7 +4,7 @@ import { distinctUntilChanged, map, timer } from 'rxjs';
 import { expect, it } from 'vitest';
 import type { ReplicaStatus } from '../../../adapters/node/replica/status.js';
 import { StatusTracker } from '../../../adapters/node/replica/status.js';
-import { ReplicaCluster } from '../../../adapters/tools/testing/index.js';
+import { ReplicaCluster } from '../../../adapters/tools/index.js';
 import { clusterOf } from '../../../lib/cluster-config.js';
 import { marbles } from '../../marbles.js';
 

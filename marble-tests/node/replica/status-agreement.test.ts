@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { Replica } from '../../../adapters/node/reducer/options.js';
 import type { ReplicaStatus } from '../../../adapters/node/replica/status.js';
 import { MemoryDisk } from '../../../adapters/storage/memory-store.js';
-import { ReplicaCluster } from '../../../adapters/tools/testing/index.js';
+import { ReplicaCluster } from '../../../adapters/tools/index.js';
 import { ofType } from '../../../lib/selectors.js';
 import type { RaftStatus } from '../../../lib/status.js';
 import { selectStatus } from '../../../lib/status.js';

@@ -56,7 +56,7 @@ export function databaseOf(reader: Reader): object {
   return proxy;
 }
 
-/** Every write of a record passes this class, which runs the triggers (leader/triggers/trigger-queue.ts). */
+/** Every write of a record passes this class, which runs the triggers (leader/triggers/). */
 export class Table extends Selected implements TableWriter<unknown> {
   readonly #reader: Reader;
   readonly #layout: TableLayout;

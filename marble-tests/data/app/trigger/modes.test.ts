@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { describeEffects } from '../../../../adapters/data/app/data/trigger-effects.js';
 import type { MigrationOptions, TriggerMode } from '../../../../adapters/data/app/index.js';
 import { ConfigError, migration, table } from '../../../../adapters/data/app/index.js';
-import { AppCluster } from '../../../../adapters/tools/testing/index.js';
+import { AppCluster } from '../../../../adapters/tools/index.js';
 import { upTo } from '../stepped-cluster.js';
 import type { Order } from './shop.js';
 import { revenue, Shop, task, trigger, version } from './shop.js';

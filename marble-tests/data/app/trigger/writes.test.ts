@@ -3,7 +3,7 @@ import { EMPTY, noop } from 'rxjs';
 import { expect, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
 import { ConfigError, cron, Refused, triggerState } from '../../../../adapters/data/app/index.js';
-import { AppCluster } from '../../../../adapters/tools/testing/index.js';
+import { AppCluster } from '../../../../adapters/tools/index.js';
 import { upTo } from '../stepped-cluster.js';
 import { timeline } from '../timeline.js';
 import { app, command, query, revenue, Shop, task, trigger, version } from './shop.js';
