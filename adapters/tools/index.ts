@@ -63,7 +63,7 @@ export type { Application, Put, Registers } from './testing/simulation/applicati
 export type { HistoryLine } from './testing/simulation/history.js';
 export type { SimulatedDiskOptions } from './testing/simulation/disk.js';
 export type { Core } from './testing/simulation/node.js';
-export type { SimulatedAction, SimulatedInput } from './testing/simulation/invariants/checker.js';
+export type { SimulatedAction, SimulatedInput } from './testing/invariants/checker.js';
 
 export {
   add,

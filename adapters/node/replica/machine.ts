@@ -3,8 +3,8 @@
  * same state: no clock, no random numbers, no I/O. Commands and results are bytes.
  *
  * The node uses a reducer, the key-value store or an app only through this contract.
- * `marble-tests/node/replica/toy-machine.ts` implements all of its members. The machines differ most in
- * the `Service` that `start` returns:
+ * `marble-tests/node/replica/toy-machine.ts` implements all of its members. The machines differ
+ * most in the `Service` that `start` returns:
  *
  *     machine     its write on the leader                           its duties
  *     reducer     checks the heap, and logs the command             switches versions

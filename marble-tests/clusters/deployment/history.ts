@@ -2,8 +2,8 @@
 import type {
   Operation,
   TrackedState,
-} from '../../../adapters/tools/testing/simulation/invariants/operations.js';
-import { OperationHistory } from '../../../adapters/tools/testing/simulation/invariants/operations.js';
+} from '../../../adapters/tools/testing/invariants/operations.js';
+import { OperationHistory } from '../../../adapters/tools/testing/invariants/operations.js';
 
 type State = TrackedState<unknown>;
 type Applied = Parameters<OperationHistory['onApplied']>[2];

@@ -4,7 +4,7 @@ import { ReducerMachine } from '../../../adapters/node/reducer/machine.js';
 import type { Replica, VersionedReducer } from '../../../adapters/node/reducer/replica.js';
 import { RequestError } from '../../../adapters/node/reducer/replica.js';
 import type { Random } from '../../../adapters/tools/testing/simulation/faults.js';
-import type { TrackedState } from '../../../adapters/tools/testing/simulation/invariants/operations.js';
+import type { TrackedState } from '../../../adapters/tools/testing/invariants/operations.js';
 import { History } from './history.js';
 import type { RecipesCommand, RecipesState } from './recipes.js';
 import { recipes } from './recipes.js';

@@ -9,7 +9,7 @@
 import type { Observable } from 'rxjs';
 import { filter, ignoreElements, merge, NEVER, Subject, VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { batchCommitNotifications } from '../../../adapters/node/replica/operators/commit-batching.js';
+import * as batching from '../../../adapters/node/replica/operators/commit-batching.js';
 import { raft } from '../../../lib/raft.js';
 import {
   at,
@@ -75,7 +75,11 @@ describe('batchCommitNotifications with a delay of three frames', () => {
     ['sends the update when the node ends', '-n-(N|)', '---(N|)'],
   ])('%s', (_, drawn, expected) => {
     marbles((m) => {
-      const late = batchCommitNotifications(fakeCore(m.cold(drawn, actions)), m.scheduler, 3);
+      const late = batching.batchCommitNotifications(
+        fakeCore(m.cold(drawn, actions)),
+        m.scheduler,
+        3,
+      );
       m.expect(m.cold<TestInput>('|').pipe(late)).toBeObservable(expected, actions);
     })();
   });
@@ -87,7 +91,11 @@ describe('batchCommitNotifications with a delay of three frames', () => {
     marbles((m) => {
       const drawn = '        --n-N----';
       const expected = '    --n----N-';
-      const late = batchCommitNotifications(fakeCore(m.cold(drawn, actions)), m.scheduler, 3);
+      const late = batching.batchCommitNotifications(
+        fakeCore(m.cold(drawn, actions)),
+        m.scheduler,
+        3,
+      );
       m.expect(m.hot(asked, inputs).pipe(late)).toBeObservable(expected, actions);
     })();
   });
@@ -95,7 +103,11 @@ describe('batchCommitNotifications with a delay of three frames', () => {
   it(
     'forwards an error, and sends nothing after it',
     marbles((m) => {
-      const late = batchCommitNotifications(fakeCore(m.cold('-n#', actions)), m.scheduler, 3);
+      const late = batching.batchCommitNotifications(
+        fakeCore(m.cold('-n#', actions)),
+        m.scheduler,
+        3,
+      );
       m.expect(m.cold<TestInput>('------|').pipe(late)).toBeObservable('--#', actions);
     }),
   );
@@ -103,7 +115,7 @@ describe('batchCommitNotifications with a delay of three frames', () => {
   it('has at most one timer, and none after unsubscribing', () => {
     const virtual = new VirtualTimeScheduler();
     const drawn$ = new Subject<TestAction>();
-    const late = batchCommitNotifications(fakeCore(drawn$), virtual, 3);
+    const late = batching.batchCommitNotifications(fakeCore(drawn$), virtual, 3);
     const received: TestAction[] = [];
     const run = late(NEVER).subscribe((action) => received.push(action));
     drawn$.next(update(2));
@@ -131,7 +143,7 @@ describe('a leader with batched commit updates', () => {
         B: received(reply('b', 2, { round: 3, last: at(2, 3) })),
       });
       const expected = '    ----h----x-------n---';
-      const core = batchCommitNotifications(raft(restarted([1])), m.scheduler, 5);
+      const core = batching.batchCommitNotifications(raft(restarted([1])), m.scheduler, 5);
       const calls$ = core(input$).pipe(
         showing('broadcastMessage'),
         filter((action) => 'message' in action && action.message.type === 'appendEntriesCall'),

@@ -2,10 +2,10 @@
 import { turnScheduler } from '../../../adapters/clock/turn-scheduler.js';
 import type { CustomReplica } from '../../../adapters/node/reducer/custom-replica.js';
 import type { ReplicaClusterOptions } from '../../../adapters/tools/testing/replica-cluster.js';
-import { ReplicaCluster as TestedCluster } from '../../../adapters/tools/testing/replica-cluster.js';
+import { ReplicaCluster as Cluster } from '../../../adapters/tools/testing/replica-cluster.js';
 import { fakeTime, settle } from '../../stepped-time.js';
 
-export class ReplicaCluster<State, Command, Result> extends TestedCluster<State, Command, Result> {
+export class ReplicaCluster<State, Command, Result> extends Cluster<State, Command, Result> {
   constructor(options: ReplicaClusterOptions<State, Command, Result>) {
     super({ scheduler: turnScheduler, ...options });
   }

@@ -4,8 +4,7 @@ import { expect, it } from 'vitest';
 import { z } from 'zod';
 import { AppError, codes } from '../../../adapters/data/app/wire/errors.js';
 import { defineApp, Refused, table } from '../../../adapters/data/app/index.js';
-import type { AppSimulationOptions } from '../../../adapters/tools/testing/simulation/simulate-app.js';
-import { simulateApp } from '../../../adapters/tools/testing/simulation/simulate-app.js';
+import { type AppSimulationOptions, simulateApp } from '../../../adapters/tools/index.js';
 
 const { command, query, task, app } = defineApp({
   user: z.string(),

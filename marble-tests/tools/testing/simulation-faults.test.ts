@@ -4,11 +4,11 @@
 import { Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { changedConfig } from '../../../adapters/tools/testing/simulation/nemesis.js';
-import { CommitChecker } from '../../../adapters/tools/testing/simulation/invariants/commits.js';
+import { CommitChecker } from '../../../adapters/tools/testing/invariants/commits.js';
 import { Disk, diskStore } from '../../../adapters/tools/testing/simulation/disk.js';
-import { MessageChecker } from '../../../adapters/tools/testing/simulation/invariants/messages.js';
+import { MessageChecker } from '../../../adapters/tools/testing/invariants/messages.js';
 import { NodeTime, VirtualTime } from '../../../adapters/tools/testing/simulation/node-time.js';
-import { NodeView } from '../../../adapters/tools/testing/simulation/invariants/node-view.js';
+import { NodeView } from '../../../adapters/tools/testing/invariants/node-view.js';
 import { Random } from '../../../adapters/tools/testing/simulation/faults.js';
 import type { ClusterConfig, LogEntry, StorageAction } from '../../../lib/index.js';
 import { entriesOf, isJointConsensus, isVoter, origin } from '../../../lib/index.js';

@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import { diagramOf } from '../../../adapters/tools/testing/simulation/violation.js';
 import { Decisions, Random } from '../../../adapters/tools/testing/simulation/faults.js';
-import { OperationHistory } from '../../../adapters/tools/testing/simulation/invariants/operations.js';
+import { OperationHistory } from '../../../adapters/tools/testing/invariants/operations.js';
 import { NodeTime, VirtualTime } from '../../../adapters/tools/testing/simulation/node-time.js';
-import { NodeView } from '../../../adapters/tools/testing/simulation/invariants/node-view.js';
+import { NodeView } from '../../../adapters/tools/testing/invariants/node-view.js';
 import type { LogEntry, StorageAction } from '../../../lib/index.js';
 import { entriesOf, origin } from '../../../lib/index.js';
 

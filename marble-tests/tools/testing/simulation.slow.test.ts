@@ -12,7 +12,7 @@ import { RareFaults } from '../../../adapters/tools/testing/simulation/rare-faul
 import type { SimulationOptions } from '../../../adapters/tools/testing/simulation/simulate.js';
 import { simulate } from '../../../adapters/tools/testing/simulation/simulate.js';
 import { Violation } from '../../../adapters/tools/testing/simulation/violation.js';
-import type { SimulatedInput } from '../../../adapters/tools/testing/simulation/invariants/checker.js';
+import type { SimulatedInput } from '../../../adapters/tools/testing/invariants/checker.js';
 import { MemoryDisk, memoryStore } from '../../../adapters/storage/memory-store.js';
 import { positionedEntries } from '../../../lib/entries.js';
 import type { LogEntries } from '../../../lib/index.js';

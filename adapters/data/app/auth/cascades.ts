@@ -7,8 +7,8 @@
  *     the timer      deletes the last 100 members, and the organization
  *
  * The writes of the record's trigger are kept only in the last batch. The trigger of a user still
- * sees the dependents of its batch: see leader/triggers/dependents.ts. Better Auth's routes delete sessions
- * and accounts in an earlier step, so the trigger does not see those.
+ * sees the dependents of its batch: see leader/triggers/dependents.ts. Better Auth's routes delete
+ * sessions and accounts in an earlier step, so the trigger does not see those.
  */
 import type { Key } from '../../store/internal.js';
 import { decodeRecord } from '../data/app-state.js';

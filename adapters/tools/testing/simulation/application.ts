@@ -10,7 +10,7 @@ import type { Reducer } from '../../../state-machine/internal.js';
 import type { StateMachine } from '../../../state-machine/state-machine.js';
 import { stateMachine } from '../../../state-machine/state-machine.js';
 import type { Random } from './faults.js';
-import type { OperationHistory, TaggedCommand, TrackedState } from './invariants/operations.js';
+import type { OperationHistory, TaggedCommand, TrackedState } from '../invariants/operations.js';
 import type { Profile } from './profile.js';
 
 export interface Application<State, Command, Result> {

@@ -8,7 +8,7 @@ import type {
   OperationHistory,
   TaggedCommand,
   TrackedState,
-} from './invariants/operations.js';
+} from '../invariants/operations.js';
 import type { Member } from './node.js';
 import { randomStreams, type World } from './world.js';
 

@@ -1,7 +1,7 @@
 /** The events of one run: always as a digest, and as text only when a violation is reported. */
 import type { ClusterConfig, LogPosition, Message, Snapshot } from '../../../../lib/index.js';
 import { lastIndex } from '../../../../lib/index.js';
-import type { SimulatedAction, SimulatedInput } from './invariants/checker.js';
+import type { SimulatedAction, SimulatedInput } from '../invariants/checker.js';
 import type { VirtualTime } from './node-time.js';
 
 /** One event of a run. */

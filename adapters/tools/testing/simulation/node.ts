@@ -14,7 +14,7 @@ import type { Store } from '../../../storage/index.js';
 import type { SimulatedDiskOptions } from './disk.js';
 import { Random } from './faults.js';
 import { eventOfAction, eventOfInput } from './history.js';
-import type { SimulatedAction, SimulatedInput } from './invariants/checker.js';
+import type { SimulatedAction, SimulatedInput } from '../invariants/checker.js';
 import type { SimulatedNetwork } from './network.js';
 import { NodeTime } from './node-time.js';
 import { randomStreams, type World } from './world.js';

@@ -9,9 +9,9 @@ import { isJointConsensus, isMember, uniqueNodes } from '../../../../lib/index.j
 import { checkEqual } from '../check.js';
 import type { Clients, SimulatedMember } from './clients.js';
 import { Random } from './faults.js';
-import { isQuorum } from './invariants/commits.js';
-import type { NodeView } from './invariants/node-view.js';
-import type { OperationHistory } from './invariants/operations.js';
+import { isQuorum } from '../invariants/commits.js';
+import type { NodeView } from '../invariants/node-view.js';
+import type { OperationHistory } from '../invariants/operations.js';
 import type { SimulatedNetwork } from './network.js';
 import { randomStreams, type World } from './world.js';
 

@@ -13,7 +13,7 @@ import { clock } from '../../../clock/index.js';
 import type { Disk } from './disk.js';
 import { diskStore } from './disk.js';
 import type { Random } from './faults.js';
-import type { SimulatedAction, SimulatedInput } from './invariants/checker.js';
+import type { SimulatedAction, SimulatedInput } from '../invariants/checker.js';
 import type { SimulatedNetwork } from './network.js';
 import { NodeTime } from './node-time.js';
 import type { World } from './world.js';

@@ -1,7 +1,7 @@
 /** What all parts of a run share. */
 import type { Decisions } from './faults.js';
 import type { History } from './history.js';
-import type { InvariantChecker } from './invariants/checker.js';
+import type { InvariantChecker } from '../invariants/checker.js';
 import type { VirtualTime } from './node-time.js';
 import type { Profile } from './profile.js';
 

@@ -1,6 +1,6 @@
 /** The key-value form of the dashboard, which sends requests to the leader that it knows. */
 import { firstValueFrom } from 'rxjs';
-import type { Outcome as FormOutcome } from '../../../../adapters/node/server/dashboard/page/requests.js';
+import type * as Form from '../../../../adapters/node/server/dashboard/page/requests.js';
 import type { DashboardPage } from '../dashboard-page.js';
 import type {
   ClientRequest,
@@ -71,7 +71,7 @@ function requestOf({
   return op === 'put' ? { type: 'put', key, value: value ?? '' } : { type: 'get', key };
 }
 
-function outcomeOf({ op }: ClientRequest, { outcome, text }: FormOutcome): Outcome {
+function outcomeOf({ op }: ClientRequest, { outcome, text }: Form.Outcome): Outcome {
   if (outcome === 'unknown') return { outcome };
   if (outcome === 'refused') return { outcome: 'fail' };
   if (op === 'put' && outcome === 'done') return { outcome: 'ok' };

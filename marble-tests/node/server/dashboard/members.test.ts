@@ -12,13 +12,13 @@ import type {
 } from '../../../../adapters/node/server/dashboard/protocol.js';
 import type { Members } from '../../../../adapters/node/server/dashboard/page/members.js';
 import { connectToMembers } from '../../../../adapters/node/server/dashboard/page/members.js';
-import type { ConnectionEvent } from '../../../../adapters/node/server/dashboard/page/connection.js';
+import type * as Page from '../../../../adapters/node/server/dashboard/page/connection.js';
 import { Model } from '../../../../adapters/node/server/dashboard/page/model.js';
 import type { Outcome } from '../../../../adapters/node/server/dashboard/page/requests.js';
 import { Requests } from '../../../../adapters/node/server/dashboard/page/requests.js';
 
 let sockets: FakeSocket[];
-let events: ConnectionEvent[];
+let events: Page.ConnectionEvent[];
 let model: Model;
 let members$: BehaviorSubject<Members>;
 let requests: Requests;

@@ -2,8 +2,8 @@
  * A log as a list of entries. It shares no code with `lib/log.ts`: a bug there must not hide
  * itself.
  */
-import type { ClusterConfig, LogEntries, LogPosition } from '../../../../../lib/index.js';
-import { hashBytes } from '../history.js';
+import type { ClusterConfig, LogEntries, LogPosition } from '../../../../lib/index.js';
+import { hashBytes } from '../simulation/history.js';
 
 export interface ModelEntry {
   readonly term: number;

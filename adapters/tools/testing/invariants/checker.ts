@@ -12,7 +12,7 @@
  * - (S) the store keeps what it acknowledged, (H) correct nodes never send invalid messages,
  *   (R) messages keep to the limits
  */
-import { lastIndex, origin } from '../../../../../lib/index.js';
+import { lastIndex, origin } from '../../../../lib/index.js';
 import type {
   Action,
   ClusterConfig,
@@ -21,7 +21,7 @@ import type {
   LogPosition,
   Recovered,
   StorageAction,
-} from '../../../../../lib/index.js';
+} from '../../../../lib/index.js';
 import { CommitChecker } from './commits.js';
 import { MessageChecker } from './messages.js';
 import type { ModelEntry } from './model-log.js';

@@ -5,8 +5,8 @@ import type {
   Role,
   Snapshot,
   StorageAction,
-} from '../../../../../lib/index.js';
-import { joiningVote } from '../../../../../lib/internal.js';
+} from '../../../../lib/index.js';
+import { joiningVote } from '../../../../lib/internal.js';
 import type { ModelEntry } from './model-log.js';
 import { modelEntries, ModelLog } from './model-log.js';
 

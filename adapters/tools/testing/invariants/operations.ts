@@ -4,9 +4,9 @@
  * read must show the state after a command that is not older than any operation acknowledged before
  * the read began.
  */
-import type { LogPosition } from '../../../../../lib/index.js';
-import type { CommandPosition } from '../../../../state-machine/state-machine.js';
-import { same } from '../../check.js';
+import type { LogPosition } from '../../../../lib/index.js';
+import type { CommandPosition } from '../../../state-machine/state-machine.js';
+import { same } from '../check.js';
 
 /** A command in the log, with the operation that wrote it. */
 export interface TaggedCommand<Command> {

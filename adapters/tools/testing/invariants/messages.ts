@@ -1,7 +1,7 @@
 /** Checks messages: each depends on durable state only, and none exceeds the limits. */
-import type { Limits, LogPosition, Message } from '../../../../../lib/index.js';
-import { comparePositions, isVoter, origin } from '../../../../../lib/index.js';
-import { joiningVote, noCluster } from '../../../../../lib/internal.js';
+import type { Limits, LogPosition, Message } from '../../../../lib/index.js';
+import { comparePositions, isVoter, origin } from '../../../../lib/index.js';
+import { joiningVote, noCluster } from '../../../../lib/internal.js';
 import type { CommitChecker } from './commits.js';
 import { isQuorum } from './commits.js';
 import type { NodeView } from './node-view.js';

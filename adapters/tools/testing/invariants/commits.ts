@@ -1,7 +1,7 @@
 /**
  * Checks commits: durable on a quorum, present in each later leader, applied equally everywhere.
  */
-import type { ClusterConfig, LogEntries, LogPosition, Snapshot } from '../../../../../lib/index.js';
+import type { ClusterConfig, LogEntries, LogPosition, Snapshot } from '../../../../lib/index.js';
 import type { ModelEntry } from './model-log.js';
 import { modelEntries } from './model-log.js';
 import type { NodeView } from './node-view.js';
