@@ -5,8 +5,7 @@
  * The rules in these files guarantee the five properties of Figure 3, which the exhaustive search
  * checks: a term has at most one leader; a leader only appends to its log; two logs with an entry
  * of the same index and term are equal up to it; each later leader has each committed entry; and no
- * two
- * servers apply different entries at one index.
+ * two servers apply different entries at one index.
  *
  * A server is the operator `raft(config)`. Its inputs are messages, timeouts and answers of the
  * disk. Its outputs are actions, such as "send this" or "write this". In most diagrams, the upper
