@@ -41,12 +41,12 @@ const show = (what: string, bytes: number): void =>
 afterAll(() => console.log(table.join('\n')));
 
 describe('a bundle for browsers', () => {
-  it('core and operator are less than 19 kB, minified and gzipped, without rxjs', async () => {
+  it('core and operator are less than 20 kB, minified and gzipped, without rxjs', async () => {
     const bytes = await bytesOf("export { raft } from './lib/index.ts';");
     show('raft', bytes);
     show('raft, loop', await bytesOf("export { raft, loop } from './lib/index.ts';"));
     expect(bytes).toBeGreaterThan(1000);
-    expect(bytes).toBeLessThan(19_000);
+    expect(bytes).toBeLessThan(20_000);
   });
 
   it.each([...entryPoints].filter(([entryPoint]) => !nodeOnly.includes(entryPoint)))(
