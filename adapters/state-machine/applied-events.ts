@@ -2,6 +2,7 @@
 import type { Subscriber } from 'rxjs';
 import { Observable } from 'rxjs';
 import type { LogPosition } from '../../lib/position.js';
+import { AppliedCollector } from './applied-collector.js';
 import type { CommandPosition } from './options.js';
 import { commandsPerEntry } from './options.js';
 import { shownPosition } from '../codec/shown-position.js';
@@ -29,8 +30,8 @@ export interface AppliedSource<State> {
 }
 
 /**
- * Collects the events of a batch while it has subscribers, and emits them after the batch. So no
- * subscriber runs between two commands, or begins with a state that has only a part of an entry.
+ * Gives each subscriber a marker, and then the collected events. The marker waits for the end of a
+ * batch, so no subscriber begins with a state that has only a part of an entry.
  */
 export class AppliedEvents<State, Command, Result> {
   readonly applied$ = new Observable<AppliedEvent<State, Command, Result>>((subscriber) => {
@@ -43,17 +44,19 @@ export class AppliedEvents<State, Command, Result> {
   /** The subscribers that have got their first marker, and those that have not. */
   private readonly subscribers = new Set<Subscriber<AppliedEvent<State, Command, Result>>>();
   private readonly waiting = new Set<Subscriber<AppliedEvent<State, Command, Result>>>();
-  private events: AppliedEvent<State, Command, Result>[] = [];
+  private readonly collector = new AppliedCollector<AppliedEvent<State, Command, Result>>(
+    () => this.markerOfGap(),
+    (event) => this.subscribers.forEach((subscriber) => subscriber.next(event)),
+  );
   /** The state has changed since the last `flush`. */
   private isBusy = false;
-  private hasGap = false;
   private ending: ((subscriber: Subscriber<never>) => void) | null = null;
 
   constructor(private readonly source: AppliedSource<State>) {}
 
   /** The events that wait for `flush`. */
   get count(): number {
-    return this.events.length;
+    return this.collector.count;
   }
 
   get isObserved(): boolean {
@@ -64,28 +67,23 @@ export class AppliedEvents<State, Command, Result> {
   beforeCommand(at: CommandPosition): boolean {
     if (!this.isBusy) this.admit();
     this.isBusy = true;
-    if (this.hasGap) this.closeGap(at.offset > 0 ? { ...at, offset: at.offset - 1 } : undefined);
+    if (this.collector.hasGap) this.collector.closeGap(() => this.markerOfGap(at));
     return this.subscribers.size > 0;
   }
 
   add(event: AppliedEvent<State, Command, Result>): void {
     const at = shownPosition(event.at);
-    this.events.push(at === event.at ? event : { ...event, at });
+    this.collector.add(at === event.at ? event : { ...event, at });
   }
 
   /** The state changes without a command, so a marker is due. */
   onGap(): void {
-    this.isBusy = this.hasGap = true;
+    this.isBusy = this.collector.hasGap = true;
   }
 
   /** Call it when `state$` has a batch of entries, or a snapshot. */
   flush(): void {
-    if (this.hasGap) this.closeGap();
-    if (this.events.length > 0) {
-      const { events } = this;
-      this.events = [];
-      for (const event of events) for (const subscriber of this.subscribers) subscriber.next(event);
-    }
+    this.collector.flush();
     this.isBusy = false;
     if (this.source.position()?.index !== 0) this.admit();
   }
@@ -93,7 +91,7 @@ export class AppliedEvents<State, Command, Result> {
   /** Ends the present subscribers, and each later one. */
   end(ending: (subscriber: Subscriber<never>) => void): void {
     this.ending = ending;
-    this.events = [];
+    this.collector.take();
     for (const subscriber of [...this.subscribers, ...this.waiting]) ending(subscriber);
   }
 
@@ -108,12 +106,14 @@ export class AppliedEvents<State, Command, Result> {
     }
   }
 
-  private closeGap(within?: CommandPosition): void {
-    this.hasGap = false;
+  /** `next`: the command that follows the marker, if any. */
+  private markerOfGap(next?: CommandPosition): AppliedEvent<State, Command, Result> | null {
+    // A later subscriber gets a marker of its own.
+    this.collector.hasGap = false;
     const position = this.source.position();
-    if (position === null || this.subscribers.size === 0) return;
-    const marker = this.markerAt(within ?? endOf(position), this.subscribers);
-    if (marker !== null) this.events.push(marker);
+    if (position === null || this.subscribers.size === 0) return null;
+    const at = next && next.offset > 0 ? { ...next, offset: next.offset - 1 } : endOf(position);
+    return this.markerAt(at, this.subscribers);
   }
 
   private markerAt(

@@ -1,4 +1,5 @@
 /** What the upper wings use of the state machine, besides `state-machine.ts`. */
+export { AppliedCollector } from './applied-collector.js';
 export { type AppliedEvent, AppliedEvents } from './applied-events.js';
 export { Interrupted } from './applied-log.js';
 export { stateMachineOf } from './assemble.js';

@@ -88,7 +88,7 @@ export class Runs<State, Command, Result> {
     if (run === undefined) store.close().catch(noop);
     else if (subscriber.closed) run.ended$.next();
     if (run === undefined || subscriber.closed) return false;
-    run.listener.hasGap = this.restarts > 0;
+    if (this.restarts > 0) run.listener.onGap();
     this.store = store;
     this.run$.next((this.current = run));
     return true;
