@@ -65,6 +65,7 @@ export function raft<C = unknown, S = unknown>(
       const node = checked ?? create(config);
       checked = null;
       const store = (Object(config.entries) as { readonly store?: StoreLink }).store;
+      subscriber.add(store?.offer());
       const noteCommitted = config.notesCommits ? undefined : store?.noteCommitted;
       // A public getter on `Node` could collide with a member of a program's subclass.
       const reports = new Reports(node['state'], config, store);

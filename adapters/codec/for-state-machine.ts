@@ -15,7 +15,7 @@ export interface ForStateMachine {
   readonly prepareSnapshot?: (data: unknown) => Promise<void> | undefined;
 }
 
-/** The stores that a node writes to, by the number in its `logReported`. */
+/** The stores whose `recovered` a running node has got, by the number in its `logReported`. */
 export const storesInUse = /* @__PURE__ */ shared(
   'storesInUse',
   new Map<number | null, ForStateMachine>(),

@@ -155,7 +155,6 @@ export function storeOf<C, S, Stored>(options: {
       if (used) throw new StoreError('locked', where, 'the store was already used: open a new one');
       used = true;
       return action$.pipe(
-        offered,
         checkStart,
         groupCommit((batch) => (inFlight = write(batch))),
         map((persisted) => encoder.report(persisted)),
@@ -184,10 +183,11 @@ export function storeOf<C, S, Stored>(options: {
     // A core may get `recovered` and run on another storage.
     noteCommitted: (index: LogIndex) => (used && !closed ? noteCommitted?.(index) : undefined),
   };
-  const offered = linkStore<StorageAction<C, S>>(recovered, link, {
+  linkStore(recovered, link, {
     commands,
-    prepareSnapshot: (data) => (closed ? undefined : options.snapshots.prepare?.(data as S)),
-    marks: { saved: marks.saved, note: (...note) => !closed && marks.note(...note) },
+    prepareSnapshot: (data) =>
+      used && !closed ? options.snapshots.prepare?.(data as S) : undefined,
+    marks: { saved: marks.saved, note: (...note) => used && !closed && marks.note(...note) },
   });
   const erasing = erase && {
     erase: async (hardState: HardState): Promise<void> => {

@@ -174,7 +174,7 @@ export function memoryStore<C, S>(
     unwritten = [];
     disk.end();
   };
-  const offered = linkStore<StorageAction<C, S>>(
+  linkStore(
     recovered,
     { source },
     {
@@ -187,7 +187,6 @@ export function memoryStore<C, S>(
       defer(() => {
         disk.begin(run);
         const asked$ = action$.pipe(
-          offered,
           checkStart,
           tap((action) => unwritten.push(action)),
         );

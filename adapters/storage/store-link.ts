@@ -1,6 +1,4 @@
 /** Connects a store with the core that gets its `recovered`, and with its `stateMachine`. */
-import type { MonoTypeOperatorFunction } from 'rxjs';
-import { tap } from 'rxjs';
 import type { Recovered, StoreLink } from '../../lib/config.js';
 import type { ForStateMachine } from '../codec/for-state-machine.js';
 import { storesInUse } from '../codec/for-state-machine.js';
@@ -14,17 +12,18 @@ export function nextNumber(): number {
 
 /**
  * The link is not enumerable, so `recovered` stays equal to the saved data. `stateMachine` finds
- * the offer while the returned operator has a subscriber.
+ * `parts` while the core runs, because the storage may get its subscriber after the first report.
  */
-export function linkStore<T>(
+export function linkStore(
   { entries }: Recovered,
-  link: Omit<StoreLink, 'number'>,
-  offer: ForStateMachine,
-): MonoTypeOperatorFunction<T> {
+  link: Omit<StoreLink, 'number' | 'offer'>,
+  parts: ForStateMachine,
+): void {
+  if (entries === null) return;
   const number = nextNumber();
-  if (entries !== null) Object.defineProperty(entries, 'store', { value: { ...link, number } });
-  return tap({
-    subscribe: () => storesInUse.set(number, offer),
-    finalize: () => storesInUse.delete(number),
-  });
+  const offer = () => {
+    storesInUse.set(number, parts);
+    return () => void storesInUse.delete(number);
+  };
+  Object.defineProperty(entries, 'store', { value: { ...link, number, offer } });
 }

@@ -1,10 +1,12 @@
 /** Actions are plain data (law 3), so a node and its selectors work with copies of them. */
 import type { MonoTypeOperatorFunction, Observable } from 'rxjs';
 import {
+  asapScheduler,
   BehaviorSubject,
   catchError,
   delay,
   distinctUntilChanged,
+  filter,
   identity,
   lastValueFrom,
   map,
@@ -12,10 +14,13 @@ import {
   NEVER,
   of,
   pipe,
+  subscribeOn,
+  takeUntil,
   tap,
 } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { clock } from '../../../adapters/clock/clock.js';
+import { storesInUse } from '../../../adapters/codec/for-state-machine.js';
 import { latency, memoryNetwork, partition } from '../../../adapters/network/memory-network.js';
 import { whileLeader } from '../../../adapters/node/recipes/while-leader.js';
 import { stateMachine } from '../../../adapters/state-machine/state-machine.js';
@@ -181,6 +186,30 @@ describe.each<[string, Copying]>(Object.entries(copyings))('behind %s', (_, copy
     });
   });
 });
+
+it.each(['diskStore', 'indexedDbStore', 'memoryStore'] as const)(
+  'stateMachine notices an edited reducer if %s is subscribed after the core',
+  async (name) => {
+    const before = storesInUse.size;
+    const open = stores[name]();
+    const first = await alone(open, () => identity);
+    const running = whileLeader(first.action$, () => first.machine.dispatch$(2)).subscribe();
+    await vi.waitUntil(() => first.machine.state > 0, 10_000).finally(() => running.unsubscribe());
+    await first.store.close();
+    const late: Open = async () => {
+      const store = await open();
+      return { ...store, storage: pipe(store.storage, subscribeOn(asapScheduler)) };
+    };
+    const edited = { reducer: (sum: number, by: number) => reducer(sum, 2 * by) };
+    const { action$, store, machine } = await alone(late, () => identity, edited);
+    onTestFinished(() => store.close());
+    const wrong$ = machine.state$.pipe(filter(Boolean));
+    await expect(lastValueFrom(action$.pipe(takeUntil(wrong$)))).rejects.toMatchObject({
+      name: 'ReplayDiffers',
+    });
+    expect(storesInUse.size).toBe(before);
+  },
+);
 
 /** The paths of all functions, accessors, symbols and properties that are not enumerable. */
 function hiddenIn(value: unknown, path: string): string[] {
