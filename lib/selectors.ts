@@ -3,7 +3,7 @@
  */
 import type { MonoTypeOperatorFunction, OperatorFunction } from 'rxjs';
 import { concatMap, distinctUntilChanged, filter, map, Observable, pipe, share, tap } from 'rxjs';
-import type { Action, Role } from './action.js';
+import type { Action, Role, StatusReport } from './action.js';
 import { positionedEntries } from './entries.js';
 import type { PositionedEntry } from './entries.js';
 import type { LogIndex, NodeId } from './position.js';
@@ -26,6 +26,13 @@ export function shareNode<C, S>(): MonoTypeOperatorFunction<Action<C, S>> {
     const latest = new Map<string, Action<C, S>>();
     const clear = (): void => latest.clear();
     const next = (action: Action<C, S>): void => {
+      if (action.type === 'roleChanged') {
+        // The new status ends this turn. Until then, the old one would contradict the role.
+        const status = (latest.get('statusChanged') as StatusReport | undefined)?.status;
+        if (status?.role !== action.role || status.term !== action.currentTerm) {
+          latest.delete('statusChanged');
+        }
+      }
       if (replayed.has(action.type)) latest.set(action.type, action);
     };
     const shared$ = action$.pipe(

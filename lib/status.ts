@@ -90,15 +90,17 @@ export function selectStatus(): OperatorFunction<Action, RaftStatus> {
 export function requireStatus(name: string): MonoTypeOperatorFunction<Action> {
   return (action$) =>
     defer(() => {
-      let hasRole = false;
       let hasStatus = false;
+      let roles = 0;
       let timers = 0;
       return action$.pipe(
         tap(({ type }) => {
-          hasRole ||= type === 'roleChanged';
           hasStatus ||= type === 'statusChanged';
-          // The first turn of a node has its role, one timer and its status, in this order.
-          if (type !== 'setElectionTimeout' || (hasRole && (hasStatus || timers++ === 0))) return;
+          if (type === 'roleChanged') roles += 1;
+          else if (type === 'setElectionTimeout') timers += 1;
+          else return;
+          // The first turn of a node has one role, one timer and its status, in this order.
+          if (roles > 0 && (hasStatus || (roles === 1 && timers <= 1))) return;
           throw new TypeError(
             `${name} needs the actions roleChanged and statusChanged: share the loop with ` +
               'shareNode() instead of share(), and pass it without an operator that filters them',

@@ -11,6 +11,7 @@ import {
   of,
   pipe,
   share,
+  switchMap,
   take,
   tap,
 } from 'rxjs';
@@ -193,6 +194,28 @@ it(
     m.expect(failureOf(silent$), late).toBeObservable('48ms (n|)', outcomes);
     m.expect(failureOf(rest$), late).toBeObservable('41ms s--(n|)', outcomes);
     m.expect(failureOf(shared$), late).toBeObservable('44ms (n|)', outcomes);
+  }),
+);
+
+it(
+  'it fails behind a filter that also leaves out the timers',
+  marbles((m) => {
+    const roles$ = cluster().a.action$.pipe(ofType('roleChanged', 'committed'));
+    m.expect(failureOf(roles$), '^ 40ms !').toBeObservable('14ms (n|)', outcomes);
+  }),
+);
+
+it(
+  'a subscriber that comes with a new role first gets a status with that role',
+  marbles((m) => {
+    const { action$ } = cluster().a;
+    const first$ = action$.pipe(selectStatus(), take(1));
+    const role$ = action$.pipe(
+      selectRole(),
+      switchMap(() => first$),
+      map(({ role }) => role[0]),
+    );
+    m.expect(role$, '^ 40ms !').toBeObservable('f 13ms c-l');
   }),
 );
 

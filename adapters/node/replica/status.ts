@@ -217,7 +217,9 @@ export class StatusTracker {
     const correction = this.isRetired ? retired : this.hasState ? null : loading;
     if (!report || correction === this.correction) return null;
     this.correction = correction;
-    return correction ? { ...report, status: { ...report.status, ...correction } } : report;
+    if (!correction) return report;
+    const isActiveLeader = report.isActiveLeader && !this.isRetired;
+    return { ...report, status: { ...report.status, ...correction }, isActiveLeader };
   }
 
   /** Reads both at each action and each change of the status. */

@@ -80,6 +80,18 @@ it('both agree through a start, elections, isolation, a rejoin and the close', a
   expect(await compare('close')).toBe('');
 });
 
+it('a leader that has stopped is no active leader', async () => {
+  const cluster = new ReplicaCluster({ ...sum, ids: ['a'] });
+  const node = cluster.node('a');
+  await settle(node.dispatch(1));
+  const seen: string[] = [];
+  node.action$.pipe(ofType('statusChanged')).subscribe(({ status, isActiveLeader }) => {
+    seen.push(`${status.role} ${isActiveLeader}`);
+  });
+  await settle(cluster.stop());
+  expect(new Set(seen)).toEqual(new Set(['leader true', 'follower false']));
+});
+
 it('neither is ready while the node loads a snapshot', async () => {
   const cluster = new ReplicaCluster(sum);
   await settle(cluster.node('a').dispatch(1));
