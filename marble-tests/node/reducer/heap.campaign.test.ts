@@ -129,7 +129,7 @@ it.for([
     const program = `
     import { setTimeout } from 'node:timers/promises';
     import { decodePieces, encodePieces } from './adapters/codec/pieces.js';
-    import { replica } from './adapters/reducer/replica.js';
+    import { replica } from './adapters/node/reducer/replica.js';
     const reducer = (list, add) => ({ state: add ? [...list, add] : [], result: null });
     const node = replica({
       id: 'a',
@@ -169,7 +169,7 @@ it('a state of small records grows beside a cache that is larger', async () => {
   const [address] = await freeAddresses(1);
   const program = `
     import { setTimeout } from 'node:timers/promises';
-    import { replica } from './adapters/reducer/replica.js';
+    import { replica } from './adapters/node/reducer/replica.js';
     const records = (length) => Array.from({ length }, (_, id) => ({ id, x: 1, y: 2, z: 3 }));
     const node = replica({
       id: 'a',
@@ -194,7 +194,7 @@ it('a counter works beside more buffers than a state may have', async () => {
   const [address] = await freeAddresses(1);
   const program = `
     import { setTimeout } from 'node:timers/promises';
-    import { replica } from './adapters/reducer/replica.js';
+    import { replica } from './adapters/node/reducer/replica.js';
     const node = replica({
       id: 'a',
       nodes: { a: '${address}' },
