@@ -84,7 +84,8 @@ export interface StorageAction<C = unknown, S = unknown> {
 
 /** The recovered state with which a core started. */
 export interface CoreStart extends Pick<HardState, 'currentTerm' | 'votedFor'> {
-  readonly lastPosition: LogPosition;
+  /** An empty range at the end of the log. Stores and cores of 0.8 use this field, too. */
+  readonly entries: LogEntries;
   /** Where a store of rxraft has read the log. Two clusters can have logs that end alike. */
   readonly source?: string;
 }

@@ -4,7 +4,7 @@
  */
 import type { Action, CoreStart, LogReport, StatusReport, StorageAction } from './action.js';
 import type { RaftConfig, StoreLink } from './config.js';
-import { lastPosition } from './entries.js';
+import { emptyEntries, lastPosition } from './entries.js';
 import type { Term } from './position.js';
 import { origin } from './position.js';
 import type { State } from './state.js';
@@ -27,7 +27,7 @@ export class Reports<C, S> {
     this.startedFrom = {
       currentTerm: state.currentTerm,
       votedFor: state.votedFor,
-      lastPosition: last,
+      entries: emptyEntries(last),
       ...(store && last.index > 0 && { source: store.source }),
     };
   }

@@ -22,7 +22,7 @@ export function requireStartFrom<C, S>(
 ): MonoTypeOperatorFunction<StorageAction<C, S>> {
   const last = entries ? lastPosition(entries) : origin;
   const hasLog = (start: CoreStart): boolean =>
-    samePosition(start.lastPosition, last) && (start.source ?? source) === source;
+    samePosition(lastPosition(start.entries), last) && (start.source ?? source) === source;
   const hasVote = (start: CoreStart): boolean =>
     start.currentTerm === currentTerm
       ? votedFor === null || start.votedFor === votedFor

@@ -3,7 +3,7 @@ import type { SchedulerAction, SchedulerLike, Subscription } from 'rxjs';
 import { NEVER, Subject, VirtualTimeScheduler, filter, map, of, share, take, tap } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import type { RaftConfig, StorageAction } from '../../lib/index.js';
-import { clusterOf, InvariantError, Node, raft } from '../../lib/index.js';
+import { clusterOf, emptyEntries, InvariantError, Node, raft } from '../../lib/index.js';
 import { hasStackRoom } from '../../lib/stack.js';
 import { marbles } from '../marbles.js';
 import type { TestInput, TestAction } from './alphabet.js';
@@ -52,7 +52,7 @@ const candidacy: Record<string, TestAction> = {
   S: timer('candidate'),
   w: {
     ...(persist(1, { vote: [2, 'a'] }) as StorageAction<string, string>),
-    startedFrom: { currentTerm: 1, votedFor: null, lastPosition: at(1, 1) },
+    startedFrom: { currentTerm: 1, votedFor: null, entries: emptyEntries(at(1, 1)) },
   },
 };
 
