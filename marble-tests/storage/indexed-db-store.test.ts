@@ -236,6 +236,8 @@ describe('a database', () => {
     }
     expect(await opened(database)).toEqual(whole);
     await expect(openAt(newDatabase(), { node: '' })).rejects.toMatchObject({ field: 'node' });
+    const unnamed = openAt(newDatabase(), { cluster: undefined });
+    await expect(unnamed).rejects.toMatchObject({ field: 'cluster' });
   });
 
   it('of another program, or of a newer version, is refused (G17)', async () => {

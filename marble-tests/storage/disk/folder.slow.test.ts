@@ -166,6 +166,8 @@ describe('a folder', () => {
     await expect(openAt(file)).rejects.toMatchObject({ name: 'StoreError', reason: 'failed' });
     await expect(openAt(file)).rejects.toThrow(file);
     await expect(openAt(newFolder(), { node: '' })).rejects.toMatchObject({ field: 'node' });
+    const unnamed = openAt(newFolder(), { cluster: undefined as never });
+    await expect(unnamed).rejects.toMatchObject({ field: 'cluster' });
   });
 
   it('has no open files after the store was closed or refused (I15)', async () => {
