@@ -8,7 +8,15 @@ import type { LogIndex, LogPosition, NodeId, Term } from './position.js';
 import type { Snapshot } from './snapshot.js';
 
 export type Input<C = unknown, S = unknown> =
-  ClockInput | StorageInput | NetworkInput<C, S> | StateMachineInput<C, S>;
+  ClockInput | StorageInput | NetworkInput<C, S> | StateMachineInput<C, S> | LoopInput;
+
+/**
+ * `loop` sends this if an operator around the storage hides its `noteCommitted`. `raft` then calls
+ * that function for the store whose `recovered` it has got. It starts no turn.
+ */
+export interface LoopInput {
+  readonly type: 'notesRequested';
+}
 
 /** Answers to the newest `setElectionTimeout`, in this order. A leader gets only `timedOut`. */
 export type ClockInput =

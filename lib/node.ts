@@ -269,7 +269,8 @@ export class Node<C = unknown, S = unknown> {
         onTrialsBegun(state, input.initialDigest);
         return;
       case 'termApplied':
-        // Only the reports of `raft` depend on it.
+      case 'notesRequested':
+        // `raft` handles these itself.
         return;
       case 'configProposed':
         state.answer(input.proposal, onConfigProposed(state, input.config, input.basedOn));

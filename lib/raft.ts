@@ -66,7 +66,7 @@ export function raft<C = unknown, S = unknown>(
       checked = null;
       const store = (Object(config.entries) as { readonly store?: StoreLink }).store;
       subscriber.add(store?.offer());
-      const noteCommitted = config.notesCommits ? undefined : store?.noteCommitted;
+      let noteCommitted: StoreLink['noteCommitted'];
       // A public getter on `Node` could collide with a member of a program's subclass.
       const reports = new Reports(node['state'], config, store);
       let step = Subscription.EMPTY;
@@ -138,6 +138,10 @@ export function raft<C = unknown, S = unknown>(
         input$.subscribe({
           next: (input) => {
             if (input.type === 'termApplied') return void (reports.appliedTerm = input.term);
+            if (input.type === 'notesRequested') {
+              if (!config.notesCommits) noteCommitted = store?.noteCommitted;
+              return;
+            }
             waiting.push(input);
             runSoon();
           },

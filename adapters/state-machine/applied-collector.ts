@@ -25,7 +25,7 @@ export class AppliedCollector<Event> {
   }
 
   /** Adds a marker if one is due. */
-  closeGap(markerOf = this.markerOf): void {
+  closeGap(markerOf: () => Event | null = this.markerOf): void {
     const marker = this.hasGap ? markerOf() : null;
     if (marker === null) return;
     this.hasGap = false;

@@ -1,16 +1,19 @@
 /** Operators around an adapter change nothing that its node does at a restart or for a follower. */
-import type { MonoTypeOperatorFunction, OperatorFunction } from 'rxjs';
+import type { MonoTypeOperatorFunction, Observable, OperatorFunction } from 'rxjs';
 import {
+  count,
   defer,
   filter,
   from,
   identity,
   lastValueFrom,
   map,
+  mergeWith,
   noop,
   of,
   pipe,
   Subject,
+  takeUntil,
   tap,
 } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -75,8 +78,16 @@ async function follow(
   const machine = stateMachine(counter);
   const core = raft({ id: 'a', ...(options ?? store.recovered) });
   const input$ = new Subject<Input<never, never>>();
+  // The test gives the inputs of the adapters, so the core gets only that of the loop itself.
+  const scripted = (own$: Observable<Input<never, never>>) =>
+    own$.pipe(
+      filter(({ type }) => type === 'notesRequested'),
+      takeUntil(input$.pipe(count())),
+      mergeWith(input$),
+      core,
+    );
   const ended = lastValueFrom(
-    loop<never, never>(() => input$.pipe(core), {
+    loop<never, never>(scripted, {
       clock: () => of(),
       network: () => of(),
       storage: around(store.storage),
@@ -236,6 +247,19 @@ it('a store notes no commit of a node that has its `recovered`, but another stor
   await follow(open, arounds.nothing, [append(log, 0)]);
   const elsewhere: Around = () => () => of();
   expect(await follow(open, elsewhere, [append(entriesOf(at(1, 4), []), 4)])).toBe(42);
+  expect((await contentOf(open)).commitIndex).toBe(0);
+});
+
+it('a node without `loop` notes no commit, so a restart emits no log to its first subscriber alone', async () => {
+  const open = stores.diskStore();
+  await follow(open, arounds.nothing, [append(log, 0)]);
+  const { recovered, storage } = await open();
+  const action$ = of(append(entriesOf(at(1, 4), []), 4)).pipe(raft({ id: 'a', ...recovered }));
+  const write$ = new Subject<never>();
+  const closed = lastValueFrom(write$.pipe(storage), { defaultValue: null });
+  expect(await lastValueFrom(action$.pipe(ofType('apply')))).toMatchObject({ entries: log });
+  write$.complete();
+  await closed;
   expect((await contentOf(open)).commitIndex).toBe(0);
 });
 
