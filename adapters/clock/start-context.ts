@@ -6,8 +6,17 @@ import type { SchedulerAction, SchedulerLike, Subscription } from 'rxjs';
 
 type RunInContext = <T>(work: () => T) => T;
 
+/** The used part of Node's `process`. Pages compile without the types of Node. */
+interface NodeGlobals {
+  readonly process?: {
+    getBuiltinModule?(name: 'node:async_hooks'): {
+      readonly AsyncLocalStorage: { snapshot(): RunInContext };
+    };
+  };
+}
+
 /** Not imported: a bundler for browsers would fail to resolve the module. */
-const hooks = globalThis.process?.getBuiltinModule?.('node:async_hooks');
+const hooks = (globalThis as NodeGlobals).process?.getBuiltinModule?.('node:async_hooks');
 
 /** Returns a function that runs work in the current async context. Browsers have none. */
 export function captureContext(): RunInContext {

@@ -26,23 +26,25 @@ export function isInDiagram(): boolean {
   return Date.now() / 2 > Math.abs(asyncScheduler.now());
 }
 
-type Timers = Pick<
-  typeof globalThis,
-  'setTimeout' | 'clearTimeout' | 'setImmediate' | 'clearImmediate'
-> & { readonly performance: { now(): number } };
+/** Pages compile without the types of Node, which alone has the two functions for immediates. */
+interface Timers extends Pick<typeof globalThis, 'setTimeout' | 'clearTimeout'> {
+  readonly setImmediate: (task: () => void) => unknown;
+  readonly clearImmediate: (immediate: unknown) => void;
+  readonly performance: { now(): number };
+}
 
 const realTimers: Timers = {
   setTimeout,
   clearTimeout,
-  setImmediate: globalThis.setImmediate,
-  clearImmediate: globalThis.clearImmediate,
+  setImmediate: (globalThis as unknown as Timers).setImmediate,
+  clearImmediate: (globalThis as unknown as Timers).clearImmediate,
   performance: { now: performance.now.bind(performance) },
 };
 
 const realScheduler = schedulerOn(realTimers);
 
 /** Follows the fake timers of a test runner. */
-const globalScheduler = schedulerOn(globalThis);
+const globalScheduler = schedulerOn(globalThis as unknown as Timers);
 
 /** A recipe gets the scheduler of its replica, which may be of another copy of the package. */
 const turnSchedulers = shared('turnSchedulers', new WeakSet<SchedulerLike>());

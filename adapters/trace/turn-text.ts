@@ -171,6 +171,10 @@ function writeAction(text: TextWriter, action: Action): void {
       return text.add`members ${action.config.voters.join(' ')} at ${action.index}`;
     case 'dropped':
       return text.add`drop from ${action.from ?? 'unknown'}: ${action.reason}`;
+    case 'logReported':
+    case 'statusChanged':
+      // `raft` adds these to the actions of a node, so no recorded turn has them.
+      return;
   }
 }
 

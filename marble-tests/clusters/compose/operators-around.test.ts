@@ -8,7 +8,7 @@ import {
   identity,
   lastValueFrom,
   map,
-  mergeWith,
+  merge,
   noop,
   of,
   pipe,
@@ -80,12 +80,13 @@ async function follow(
   const input$ = new Subject<Input<never, never>>();
   // The test gives the inputs of the adapters, so the core gets only that of the loop itself.
   const scripted = (own$: Observable<Input<never, never>>) =>
-    own$.pipe(
-      filter(({ type }) => type === 'notesRequested'),
-      takeUntil(input$.pipe(count())),
-      mergeWith(input$),
-      core,
-    );
+    merge(
+      own$.pipe(
+        filter(({ type }) => type === 'notesRequested'),
+        takeUntil(input$.pipe(count())),
+      ),
+      input$,
+    ).pipe(core);
   const ended = lastValueFrom(
     loop<never, never>(scripted, {
       clock: () => of(),

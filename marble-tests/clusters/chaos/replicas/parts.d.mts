@@ -2,7 +2,11 @@ import type { WithEffects, EffectCommand } from '../../../../adapters/node/recip
 import type { JobClaim, Jobs } from '../../../../adapters/node/recipes/jobs.js';
 import type { LockCommand, LockResult, Locks } from '../../../../adapters/node/recipes/locks.js';
 import type { RateRequest, RateResult, Rates } from '../../../../adapters/node/recipes/rates.js';
-import type { SettingChange, SettingResult, Settings } from '../../../../adapters/node/recipes/settings.js';
+import type {
+  SettingChange,
+  SettingResult,
+  Settings,
+} from '../../../../adapters/node/recipes/settings.js';
 import type { Slice, SliceCommand, SlicesState } from '../../../../adapters/node/recipes/slices.js';
 import type { VersionedReducer } from '../../../../adapters/node/reducer/replica.js';
 import type { ReplicaCommand } from './requests.js';
