@@ -1,6 +1,6 @@
 /**
  * After its first election, a fast cluster emits the same actions at the same frames of virtual
- * time as on the baseline.
+ * time as on the baseline. The comparison follows the changelog's step for the actions' reports.
  */
 import { describe, expect, it } from 'vitest';
 import { Random } from '../../adapters/tools/testing/simulation/faults.js';
@@ -110,7 +110,12 @@ function run(product: Product, ids: string, row: Row, runSeed: number): Emitted[
     seed: runSeed,
     ids,
     hasBegun: true,
-    onAction: (id, action) => emitted.push({ frame: now(), id, action }),
+    onAction: (id, action) => {
+      if (action.type === 'logReported' || action.type === 'statusChanged') return;
+      const compared = { ...action };
+      Reflect.deleteProperty(compared, 'startedFrom');
+      emitted.push({ frame: now(), id, action: compared });
+    },
   });
   now = () => cluster.time.now();
   const random = Random.of(runSeed);

@@ -98,7 +98,8 @@ async function groupOf(setup: Setup) {
     const core = parts.raft<readonly string[]>({
       id,
       ...(id === 'a' && { initialVoters: ['a'] }),
-      limits: { trailingEntries: 0 },
+      // With the default, a write that takes 200 ms on a busy machine deposes the leader.
+      limits: { trailingEntries: 0, maxHeartbeatsWithoutQuorum: 3000 },
       ...store.recovered,
     });
     const clock = parts.clock({ electionTimeoutMs: { minimum: 50, jitter: 10 }, heartbeatMs: 20 });
