@@ -7,7 +7,7 @@ import type { LogEntries } from './entries.js';
 import type { Message } from './message.js';
 import type { LogIndex, LogPosition, NodeId, Term } from './position.js';
 import type { Snapshot } from './snapshot.js';
-import type { RaftStatus } from './status.js';
+import type { RaftStatus } from './raft-status.js';
 
 export type Action<C = unknown, S = unknown> =
   ClockAction | StorageAction<C, S> | NetworkAction<C, S> | StateMachineAction<C, S> | Report;

@@ -21,7 +21,8 @@ export {
   selectRole,
   shareNode,
 } from './selectors.js';
-export { selectStatus, type PeerStatus, type RaftStatus } from './status.js';
+export type { PeerStatus, RaftStatus } from './raft-status.js';
+export { selectStatus } from './status.js';
 
 // Inputs, actions and messages.
 export type {

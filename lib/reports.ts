@@ -3,12 +3,17 @@
  * only as this data, so they also work with copies of the actions.
  */
 import type { Action, CoreStart, LogReport, StatusReport, StorageAction } from './action.js';
+import { isMember } from './cluster-config.js';
 import type { RaftConfig, StoreLink } from './config.js';
+import { isLeaderAlive } from './election.js';
 import { emptyEntries, lastPosition } from './entries.js';
+import { isJoining } from './own-data.js';
 import type { Term } from './position.js';
 import { origin } from './position.js';
+import type { RaftStatus } from './raft-status.js';
+import { isSameStatus } from './raft-status.js';
+import { isDiskHung } from './stall.js';
 import type { State } from './state.js';
-import { isSameStatus, statusOf } from './status.js';
 
 export class Reports<C, S> {
   /** Undefined unless the state machine sends `termApplied`. */
@@ -85,4 +90,39 @@ export class Reports<C, S> {
 /** A state machine can follow the end of the log only through its own accepted proposals. */
 function needsLogReport({ type }: Action): boolean {
   return type === 'roleChanged' || type === 'configChanged' || type === 'rejected';
+}
+
+function statusOf<C, S>(state: State<C, S>): RaftStatus {
+  const { role, log } = state;
+  return {
+    role,
+    term: state.currentTerm,
+    // A node that starts no election, such as a learner, never clears its `leaderId`.
+    leaderId: isLeaderAlive(state) ? state.leaderId : null,
+    commitIndex: state.commitIndex,
+    lastIndex: log.lastIndex,
+    config: log.latestConfig,
+    isMember: isStillMember(state),
+    isReady: isReady(state),
+    patience: state.patience.factor,
+    peers: (role === 'leader' ? state.peers : []).map(({ id, match, unanswered }) => ({
+      id,
+      matchIndex: match,
+      // The answer to the latest heartbeat may still be on its way.
+      silentHeartbeats: Math.max(unanswered - 1, 0),
+    })),
+  };
+}
+
+function isStillMember<C, S>({ removedAt, log, id }: State<C, S>): boolean {
+  return removedAt === null && isMember(log.latestConfig, id);
+}
+
+/** See `RaftStatus`. */
+export function isReady<C, S>(state: State<C, S>): boolean {
+  const { id, log, commitIndex, lostPosition } = state;
+  if (!isStillMember(state) || !isLeaderAlive(state) || isDiskHung(state)) return false;
+  if (isJoining(state) || commitIndex < lostPosition.index) return false;
+  // In a joint consensus, the cluster still needs a majority without a new voter.
+  return !state.own.rejoins || (state.isVoter && log.configAt(commitIndex).voters.includes(id));
 }

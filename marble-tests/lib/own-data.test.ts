@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { clusterIdOf, firstSeededTerm } from '../../lib/cluster-id.js';
 import type { ClusterConfig, RaftConfig } from '../../lib/index.js';
 import { clusterOf, ConfigError, toDemoted, toJointConsensus } from '../../lib/index.js';
-import { isReady } from '../../lib/status.js';
+import { isReady } from '../../lib/reports.js';
 import {
   at,
   call,

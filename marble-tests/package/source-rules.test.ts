@@ -115,7 +115,7 @@ describe('imports point one way', () => {
   const layers = [
     ['index', 'internal'],
     ['raft', 'loop', 'selectors', 'status'],
-    ['node'],
+    ['node', 'reports'],
     ['take'],
     [...['election', 'replication', 'commitment', 'membership', 'compaction', 'reads', 'transfer']],
   ].map((names) => names.map((name) => `lib/${name}.ts`));

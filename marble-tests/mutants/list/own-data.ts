@@ -220,7 +220,7 @@ const removed: readonly [
   ],
   [
     'a rejoining learner is ready',
-    'lib/status.ts',
+    'lib/reports.ts',
     '!state.own.rejoins ||',
     'true ||',
     'is ready only when it votes again',
@@ -240,7 +240,7 @@ export const ownData: readonly Mutant[] = [
   {
     name: 'a follower with a hung disk is ready',
     failure: 'G13',
-    file: 'lib/status.ts',
+    file: 'lib/reports.ts',
     before: ' || isDiskHung(state)',
     after: '',
     test: { file: 'lib/status.test.ts', title: 'a follower is not ready while its disk hangs' },

@@ -10,7 +10,7 @@ import { WebSocket } from 'ws';
 import type { HostEvent } from '../../../adapters/node/server/events.js';
 import type { Replica, ReplicaOptions } from '../../../adapters/node/reducer/replica.js';
 import { ConfigError } from '../../../lib/config.js';
-import type { RaftStatus } from '../../../lib/status.js';
+import type { RaftStatus } from '../../../lib/raft-status.js';
 import { selectStatus } from '../../../lib/status.js';
 import { ChangeRefused, CommandFailed, replica } from '../../../adapters/node/reducer/replica.js';
 import type { NetworkEvent } from '../../../adapters/network/websocket/websocket-network.js';

@@ -6,7 +6,7 @@ import type { ReplicaStatus } from '../../../adapters/node/replica/status.js';
 import { MemoryDisk } from '../../../adapters/storage/memory-store.js';
 import { ReplicaCluster } from '../../../adapters/tools/index.js';
 import { ofType } from '../../../lib/selectors.js';
-import type { RaftStatus } from '../../../lib/status.js';
+import type { RaftStatus } from '../../../lib/raft-status.js';
 import { selectStatus } from '../../../lib/status.js';
 import { settle } from '../../stepped-time.js';
 
