@@ -2,7 +2,6 @@
 export { askStore, settleWith } from './ask.js';
 export type { GetOptions, KeyValueStore } from './client-types.js';
 export { secondsToMs, TooLarge } from './input.js';
-export { maxJsonBytes, parseJson } from './json-text.js';
 export { type KeyValueNode, localTransport } from './local.js';
 export { keyValueMachine } from './machine.js';
 export { storeMethods, type Transport } from './methods.js';

@@ -1,7 +1,7 @@
 /** The path on a node's own port at which the command line reaches `Admin`. */
 import * as v from 'valibot';
 import { errorMessage } from '../../../errors.js';
-import { maxJsonBytes, parseJson } from '../../key-value/internal.js';
+import { maxJsonBytes, parseJson } from '../../key-value/server/internal.js';
 import type { Identity } from '../../../node/rpc/internal.js';
 import type { Reply, Route, ServerEvent } from '../../../node/server/internal.js';
 import { jsonReply } from '../../../node/server/internal.js';

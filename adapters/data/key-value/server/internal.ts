@@ -3,4 +3,5 @@ export { readableRanges } from './dashboard-rows.js';
 export { hostStore, storeSettingsOf } from './host.js';
 export { typedWith } from './http/json.js';
 export { jsonBytes, type JsonBytes } from './json-bytes.js';
+export { maxJsonBytes, parseJson } from './json-text.js';
 export { type KeyValueEvent, type KeyValueNodeOptions, runNode } from './node.js';

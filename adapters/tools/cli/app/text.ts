@@ -12,7 +12,8 @@ import type { ErrorFields } from '../../../data/app/internal.js';
 import { codes } from '../../../data/app/internal.js';
 import { counted, stripControlChars, toText } from '../../../codec/internal.js';
 import { errorMessage } from '../../../errors.js';
-import { parseJson, TooLarge } from '../../../data/key-value/internal.js';
+import { parseJson } from '../../../data/key-value/server/internal.js';
+import { TooLarge } from '../../../data/key-value/internal.js';
 import { InputError, UsageError } from '../shell/input.js';
 
 export type Place = Pick<Row, 'table' | 'key'>;

@@ -2,7 +2,7 @@
 import type { Info, Options } from 'csv-parse';
 import { Parser } from 'csv-parse';
 import { parse } from 'csv-parse/sync';
-import { maxJsonBytes } from '../../../data/key-value/internal.js';
+import { maxJsonBytes } from '../../../data/key-value/server/internal.js';
 import { InputError } from '../shell/input.js';
 import { utf8Text } from './encoding.js';
 import { foldCase } from './letter-case.js';

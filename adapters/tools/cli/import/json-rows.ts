@@ -5,7 +5,7 @@
  */
 import { requireRoom } from '../../../data/app/admin/internal.js';
 import type { Fields } from '../../../data/app/internal.js';
-import { maxJsonBytes } from '../../../data/key-value/internal.js';
+import { maxJsonBytes } from '../../../data/key-value/server/internal.js';
 import { maxValueBytes } from '../../../data/store/internal.js';
 import { InputError } from '../shell/input.js';
 import { utf8Text } from './encoding.js';

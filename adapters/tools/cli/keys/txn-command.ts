@@ -1,7 +1,8 @@
 /** The command `txn`: runs a transaction that is given as JSON. */
 import type { Command } from 'commander';
 import { errorMessage } from '../../../errors.js';
-import { maxJsonBytes, parseJson, TooLarge } from '../../../data/key-value/internal.js';
+import { maxJsonBytes, parseJson } from '../../../data/key-value/server/internal.js';
+import { TooLarge } from '../../../data/key-value/internal.js';
 import { textOf } from '../../../node/server/internal.js';
 import type { TransactionRequest } from '../../../data/key-value/internal.js';
 import type { ClientFlags } from '../shell/client-commands.js';

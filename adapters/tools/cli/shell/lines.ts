@@ -1,7 +1,7 @@
 /** Reads the lines of a file or a pipe, in bounded memory. */
 import { createReadStream } from 'node:fs';
 import { asUtf8, textOf } from '../../../node/server/internal.js';
-import { maxJsonBytes } from '../../../data/key-value/internal.js';
+import { maxJsonBytes } from '../../../data/key-value/server/internal.js';
 import { InputError } from './input.js';
 import { announceWait } from './output.js';
 

@@ -5,7 +5,7 @@ import type { Reply, Route, RouteRequest } from '../../../../node/server/interna
 import { errorReply, malformed } from '../../../../node/server/internal.js';
 import { maxValueBytes } from '../../../store/internal.js';
 import { TooLarge } from '../../input.js';
-import { maxJsonBytes } from '../../json-text.js';
+import { maxJsonBytes } from '../json-text.js';
 import { deleteKey, getKey, putKey } from './key.js';
 import { changeLease, grantLease } from './leases.js';
 import { countRange, deleteRange, isRange, listRange } from './range.js';

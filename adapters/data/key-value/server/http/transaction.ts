@@ -4,7 +4,7 @@ import type { Reply, RouteRequest } from '../../../../node/server/internal.js';
 import { jsonReply, textOf } from '../../../../node/server/internal.js';
 import { isReadOnly } from '../../../store/internal.js';
 import { TooLarge } from '../../input.js';
-import { parseJson } from '../../json-text.js';
+import { parseJson } from '../json-text.js';
 import type { TransactionRequest } from '../../typed-transactions.js';
 import { refuseConditions } from './conditions.js';
 import { allowOnly, plainBody } from './input.js';

@@ -1,6 +1,6 @@
 /** Reads JSON as editors and shells save it, for HTTP and the command line. */
-import { limits } from '../store/internal.js';
-import { TooLarge } from './input.js';
+import { limits } from '../../store/internal.js';
+import { TooLarge } from '../input.js';
 
 /** Has room for the largest transaction, even if JSON escapes each byte. */
 export const maxJsonBytes = 16 << 20;
