@@ -2,8 +2,8 @@
 import * as fc from 'fast-check';
 import { List, OrderedMap, OrderedSet, Range } from 'immutable';
 import { expect, it } from 'vitest';
-import { encodePieces, PiecesDecoder } from '../../adapters/codec/pieces.js';
-import { StateDigest } from '../../adapters/node/replica/state/state-digest.js';
+import { encodePieces, PiecesDecoder } from '../../../adapters/codec/pieces.js';
+import { StateDigest } from '../../../adapters/node/replica/state/state-digest.js';
 
 function digestOf(...states: unknown[]): number {
   const digest = new StateDigest();

@@ -1,7 +1,7 @@
 /** `packList` gives the bytes of `pack`, so logs and frames keep their format. */
 import { expect, it } from 'vitest';
-import { packList, packListApart } from '../../adapters/node/rpc/flat-list.js';
-import { pack } from '../../adapters/codec/message-pack.js';
+import { packList, packListApart } from '../../../adapters/node/rpc/flat-list.js';
+import { pack } from '../../../adapters/codec/message-pack.js';
 
 const edges = [0, 1, 15, 16, 63, 64, 127, 128, 255, 256, 65_535, 65_536];
 const numbers = [...edges, 2 ** 31, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1, -1, -0, 0.5, NaN];
