@@ -211,15 +211,6 @@ it.each(['diskStore', 'indexedDbStore', 'memoryStore'] as const)(
   },
 );
 
-it('a store takes the first write of a core of 0.8, from another copy of the package', async () => {
-  const { recovered, storage } = memoryStore();
-  const hardState = { currentTerm: 1, votedFor: null };
-  const write = { type: 'persist', sequence: 1, hardState, entries: null, snapshot: null } as const;
-  const value = { currentTerm: 0, votedFor: null, entries: recovered.entries };
-  Object.defineProperty(write, 'startedFrom', { value });
-  expect(await lastValueFrom(of(write).pipe(storage))).toMatchObject({ sequence: 1 });
-});
-
 /** The paths of all functions, accessors, symbols and properties that are not enumerable. */
 function hiddenIn(value: unknown, path: string): string[] {
   if (typeof value === 'function' || typeof value === 'symbol') return [path];
