@@ -8,6 +8,7 @@ import { AppliedEvents } from './applied-events.js';
 import { observableMachineOf } from './assemble.js';
 import { CheckedReducer } from './checked-reducer.js';
 import { HeapGuard } from './memory/heap-guard.js';
+import { requiringReport } from './missed-report.js';
 import type { StateMachineSettings } from './options.js';
 import type { Requests } from './requests.js';
 import type { StateMachine } from './state-machine.js';
@@ -85,5 +86,8 @@ export function observedMachineOf<State, Command, Result, Batch, Data>(
     complete: () => events.end((subscriber) => subscriber.complete()),
   });
   // A spread would read `state` once, instead of copying its getter.
-  return Object.assign(machine, { applied$: events.applied$ });
+  return Object.assign(machine, {
+    adapter: requiringReport(machine.adapter),
+    applied$: events.applied$,
+  });
 }

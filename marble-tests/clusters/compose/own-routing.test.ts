@@ -1,0 +1,106 @@
+/** A program may route the actions without `loop`, but `stateMachine` must get `logReported`. */
+import type { Observable } from 'rxjs';
+import {
+  asyncScheduler,
+  filter,
+  ignoreElements,
+  map,
+  merge,
+  NEVER,
+  of,
+  pipe,
+  Subject,
+  subscribeOn,
+  tap,
+} from 'rxjs';
+import { expect, it } from 'vitest';
+import { clock } from '../../../adapters/clock/clock.js';
+import { stateMachine } from '../../../adapters/state-machine/state-machine.js';
+import { memoryStore } from '../../../adapters/storage/memory-store.js';
+import type { Action, Input } from '../../../lib/index.js';
+import type { AdapterName } from '../../../lib/loop.js';
+import { entriesOf, loop, origin, raft } from '../../../lib/index.js';
+import { adapterOf } from '../../../lib/loop.js';
+import { marbles } from '../../marbles.js';
+
+type Batch = readonly number[];
+
+const reducer = (sum: number, by: number) => ({ state: sum + by, result: sum + by });
+const timer = () => clock({ electionTimeoutMs: 12, heartbeatMs: 4, random: () => 0 });
+
+const refusal = new TypeError(
+  "stateMachine has not got the first action of raft, so it can't check your reducer: pass it " +
+    'each StateMachineAction, including logReported, and subscribe to it before raft',
+);
+
+/** Emits only the end of the node. */
+function routed(isPassed: (action: Action) => boolean) {
+  const machine = stateMachine({ reducer, initialState: 0 });
+  const { recovered, storage } = memoryStore<Batch, number>();
+  const action$ = new Subject<Action<Batch, number>>();
+  const input$ = new Subject<Input<Batch, number>>();
+  const actionsOf = (name: AdapterName) =>
+    action$.pipe(filter((each) => adapterOf[each.type] === name && isPassed(each))) as never;
+  const answer$: Observable<Input<Batch, number>> = merge(
+    timer()(actionsOf('clock')),
+    storage(actionsOf('storage')),
+    machine.adapter(actionsOf('stateMachine')),
+  );
+  const core = raft({ id: 'a', initialVoters: ['a'], ...recovered });
+  const node$ = merge(
+    answer$.pipe(tap((input) => input$.next(input))),
+    input$.pipe(
+      core,
+      tap((action) => action$.next(action)),
+    ),
+  );
+  return { machine, end$: node$.pipe(ignoreElements()) };
+}
+
+it(
+  'a node whose stateMachine gets no logReported ends at its start',
+  marbles((m) => {
+    const { end$ } = routed(({ type }) => type !== 'logReported');
+    m.expect(end$, '^ 30ms !').toBeObservable('#', {}, refusal);
+  }),
+);
+
+it(
+  'a node that routes all its actions commits',
+  marbles((m) => {
+    const { machine, end$ } = routed(() => true);
+    m.cold('20ms x').subscribe(() => void machine.dispatch(2));
+    m.expect(end$, '^ 30ms !').toBeObservable('');
+    m.expect(machine.state$.pipe(map(String)), '^ 29ms !').toBeObservable('0 19ms 2');
+  }),
+);
+
+it(
+  'a node whose stateMachine is subscribed after the core ends at its first election',
+  marbles((m) => {
+    const { adapter } = stateMachine({ reducer, initialState: 0 });
+    const { recovered, storage } = memoryStore<Batch, number>();
+    const action$ = loop(raft({ id: 'a', initialVoters: ['a'], ...recovered }), {
+      clock: timer(),
+      storage,
+      network: () => NEVER,
+      stateMachine: pipe(adapter, subscribeOn(asyncScheduler, 1)),
+    });
+    m.expect(action$.pipe(ignoreElements()), '^ 30ms !').toBeObservable('12ms #', {}, refusal);
+  }),
+);
+
+it('a stateMachine applies the actions of a test, which has no core', () => {
+  const machine = stateMachine({ reducer, initialState: 0 });
+  const entries = entriesOf<Batch>(origin, [
+    { type: 'term', term: 1 },
+    { type: 'command', command: [2, 3] },
+  ]);
+  of(
+    { type: 'roleChanged', role: 'follower', currentTerm: 0, leaderId: null } as const,
+    { type: 'apply', entries } as const,
+  )
+    .pipe(machine.adapter)
+    .subscribe();
+  expect(machine.state).toBe(5);
+});
