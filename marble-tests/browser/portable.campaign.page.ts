@@ -6,8 +6,10 @@ const files = import.meta.glob([
   '../{lib,paper,determinism,codec,state-machine}/*.test.ts',
   // These tests need modules of Node.
   '!../**/*.slow.test.ts',
+  '!../codec/large-state.test.ts',
   '!../lib/status.test.ts',
-  '!../state-machine/{buffers,command-at-the-call,realms}.test.ts',
+  '!../state-machine/{buffers,bursts,command-at-the-call,heap-guard,realms}.test.ts',
+  '!../state-machine/{same-command,same-state,trial,turns}.test.ts',
   '../clock/{clock,hidden-tab,turn-scheduler}.test.ts',
   '../storage/{group-commit,memory-store}.test.ts',
   '../network/{channel,memory}-network.test.ts',
