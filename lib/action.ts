@@ -163,9 +163,8 @@ export type StateMachineAction<C = unknown, S = unknown> =
 
 /**
  * Tells `stateMachine` where the log ends, so that it can try commands before it proposes them.
- * Other state machines can ignore it. It is the first action of a node. After the input
- * `termApplied`, it also begins each turn that changes the role, the members or `triedAfter`, or
- * rejects a proposal.
+ * Other state machines can ignore it. It is the first action of a node. It also begins each turn
+ * that changes the role, the members or `triedAfter`, or rejects a proposal.
  */
 export interface LogReport<C = unknown> {
   readonly type: 'logReported';

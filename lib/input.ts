@@ -100,8 +100,6 @@ export type StateMachineInput<C = unknown, S = unknown> =
    * `apply` no longer counts as done for `isActiveLeader`. It starts no turn.
    */
   | { readonly type: 'termApplied'; readonly term: Term }
-  /** A state machine that needs `logReported` has not got it. `raft` ends with a TypeError. */
-  | { readonly type: 'reportMissed'; readonly text: string }
   /** Change the members: `toJointConsensus`, `toDemoted`. Answered by `accepted` or `rejected`. */
   | {
       readonly type: 'configProposed';

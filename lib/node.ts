@@ -265,7 +265,6 @@ export class Node<C = unknown, S = unknown> {
         return;
       case 'termApplied':
       case 'notesRequested':
-      case 'reportMissed':
         // `raft` handles these itself.
         return;
       case 'configProposed':

@@ -64,7 +64,7 @@ export function raft<C = unknown, S = unknown>(
     new Observable((subscriber) => {
       const node = checked ?? create(config);
       checked = null;
-      const store = (config.entries as { readonly store?: StoreLink } | undefined)?.store;
+      const store = (Object(config.entries) as { readonly store?: StoreLink }).store;
       subscriber.add(store?.offer());
       let noteCommitted: StoreLink['noteCommitted'];
       // A public getter on `Node` could collide with a member of a program's subclass.
@@ -137,16 +137,13 @@ export function raft<C = unknown, S = unknown>(
       subscriber.add(
         input$.subscribe({
           next: (input) => {
-            if (input.type === 'termApplied') {
-              reports.appliedTerm = input.term;
-            } else if (input.type === 'notesRequested') {
+            if (input.type === 'termApplied') return void (reports.appliedTerm = input.term);
+            if (input.type === 'notesRequested') {
               if (!config.notesCommits) noteCommitted = store?.noteCommitted;
-            } else if (input.type === 'reportMissed') {
-              subscriber.error(new TypeError(input.text));
-            } else {
-              waiting.push(input);
-              runSoon();
+              return;
             }
+            waiting.push(input);
+            runSoon();
           },
           error: (error: unknown) => subscriber.error(error),
           complete: () => {

@@ -44,9 +44,7 @@ export class Reports<C, S> {
   /** The report that must precede the actions of a turn, if any. */
   logBefore(actions: readonly Action<C, S>[]): LogReport<C> | null {
     const isDue =
-      this.triedAfter === undefined ||
-      (this.appliedTerm !== undefined &&
-        (this.triedAfter !== (this.state.tried.after ?? null) || actions.some(needsLogReport)));
+      this.triedAfter !== (this.state.tried.after ?? null) || actions.some(needsLogReport);
     return isDue ? this.logReport() : null;
   }
 

@@ -2,15 +2,16 @@
  * Gives a state machine its `applied$` and the limit of its state. The nodes of replicas and rooms
  * run without this file.
  */
+import { pipe } from 'rxjs';
 import type { Term } from '../../lib/position.js';
 import { storesInUse } from '../codec/for-state-machine.js';
 import { AppliedEvents } from './applied-events.js';
 import { observableMachineOf } from './assemble.js';
 import { CheckedReducer } from './checked-reducer.js';
 import { HeapGuard } from './memory/heap-guard.js';
-import { requiringReport } from './missed-report.js';
 import type { StateMachineSettings } from './options.js';
 import type { Requests } from './requests.js';
+import { requireReport } from './require-report.js';
 import type { StateMachine } from './state-machine.js';
 import type { Trial } from './trial.js';
 
@@ -87,7 +88,7 @@ export function observedMachineOf<State, Command, Result, Batch, Data>(
   });
   // A spread would read `state` once, instead of copying its getter.
   return Object.assign(machine, {
-    adapter: requiringReport(machine.adapter),
+    adapter: pipe(requireReport<Batch, Data>(), machine.adapter),
     applied$: events.applied$,
   });
 }

@@ -145,25 +145,12 @@ describe('the reports', () => {
     statusChanged: 's',
   };
   const lettered = map(({ type }: TestAction) => letters[type] ?? 'x');
-  const inputs: Record<string, TestInput> = {
-    a: { type: 'termApplied', term: 0 },
-    t: timedOut,
-    p: proposed(1, 'x'),
-  };
+  const inputs: Record<string, TestInput> = { t: timedOut, p: proposed(1, 'x') };
 
   it(
-    'begin with the log, and a turn ends with the status if that has changed',
+    'have the log at the start, a refusal or a new role, and end a turn with a changed status',
     marbles((m) => {
-      const input$ = m.hot('--------p-t------', inputs);
-      const expected = '    (lxxxs)-x-(xxxs)-';
-      m.expect(input$.pipe(raft(alone), lettered)).toBeObservable(expected);
-    }),
-  );
-
-  it(
-    'have the log again at a refusal or a new role, once the state machine has sent termApplied',
-    marbles((m) => {
-      const input$ = m.hot('-------ap----t------', inputs);
+      const input$ = m.hot('--------p----t------', inputs);
       const expected = '    (lxxxs)-(lx)-(lxxxs)';
       m.expect(input$.pipe(raft(alone), lettered)).toBeObservable(expected);
     }),

@@ -417,9 +417,11 @@ describe('the end of a proposal', () => {
     const { list, say, inputs } = playing();
     say(leads(1), apply(origin, marker(1)));
     const ends = Array.from({ length: 64 }, async (_, each) => list.dispatch(each));
-    await new Promise((resolve) => setImmediate(resolve));
-    const proposed = inputs.flatMap((each) => (each.type === 'proposed' ? [each] : []));
-    expect(proposed.flatMap(({ commands }) => commands.flat())).toHaveLength(64);
+    const proposals = () => inputs.flatMap((each) => (each.type === 'proposed' ? [each] : []));
+    await expect
+      .poll(() => proposals().flatMap(({ commands }) => commands.flat()))
+      .toHaveLength(64);
+    const proposed = proposals();
     let index = 2;
     for (const { proposal, commands } of proposed) {
       say(accepted(proposal, at(index, 1)));
@@ -481,6 +483,7 @@ describe('the end of a proposal', () => {
   it('a proposal that is accepted before roleChanged stays pending', async () => {
     for (const before of [campaigns(2), follows(1)]) {
       const { list, say } = playing();
+      say(leads(0));
       const end = endOf(list.dispatch(1));
       say(before, accepted(1, at(2, 2)), leads(2), apply(origin, marker(2), entry(1)));
       expect(await end).toBe(1);
@@ -591,6 +594,7 @@ describe('changes of members', () => {
 
   it('a transfer of the leadership is done when the next leader is known (thesis §3.10)', async () => {
     const { list, say, inputs } = playing();
+    say(leads(1));
     const [done, failed] = [list.transferLeadership('b'), endOf(list.transferLeadership(null))];
     expect(inputs).toStrictEqual([
       { type: 'transferLeadership', proposal: 1, target: 'b' },
@@ -604,6 +608,7 @@ describe('changes of members', () => {
 
   it('a new cluster waits through the elections of its first leader', async () => {
     const { list, say, inputs } = playing();
+    say(leads(0), follows(0));
     const created = list.createCluster(['a']);
     expect(inputs).toStrictEqual([{ type: 'clusterProposed', proposal: 1, voters: ['a'] }]);
     say(follows(0), accepted(1, at(1, 0)), campaigns(1), campaigns(2), leads(2));

@@ -29,12 +29,12 @@ const reducer = (sum: number, by: number) => ({ state: sum + by, result: sum + b
 const timer = () => clock({ electionTimeoutMs: 12, heartbeatMs: 4, random: () => 0 });
 
 const refusal = new TypeError(
-  "stateMachine has not got the first action of raft, so it can't check your reducer: pass it " +
-    'each StateMachineAction, including logReported, and subscribe to it before raft',
+  'stateMachine needs the first logReported of raft to check your reducer: use loop, or pass it ' +
+    'that action. Subscribe to it before the core, without subscribeOn',
 );
 
 /** Emits only the end of the node. */
-function routed(isPassed: (action: Action) => boolean) {
+function routed(isPassed: (each: Action | Input) => boolean) {
   const machine = stateMachine({ reducer, initialState: 0 });
   const { recovered, storage } = memoryStore<Batch, number>();
   const action$ = new Subject<Action<Batch, number>>();
@@ -48,7 +48,10 @@ function routed(isPassed: (action: Action) => boolean) {
   );
   const core = raft({ id: 'a', initialVoters: ['a'], ...recovered });
   const node$ = merge(
-    answer$.pipe(tap((input) => input$.next(input))),
+    answer$.pipe(
+      filter(isPassed),
+      tap((input) => input$.next(input)),
+    ),
     input$.pipe(
       core,
       tap((action) => action$.next(action)),
@@ -65,20 +68,22 @@ it(
   }),
 );
 
-it(
-  'a node that routes all its actions commits',
+it.each([
+  ['all actions and inputs', []],
+  ['only the inputs of 0.8', ['termApplied', 'trialsBegun']],
+])('a node that routes %s commits', (_, dropped) =>
   marbles((m) => {
-    const { machine, end$ } = routed(() => true);
+    const { machine, end$ } = routed(({ type }) => !dropped.includes(type));
     m.cold('20ms x').subscribe(() => void machine.dispatch(2));
     m.expect(end$, '^ 30ms !').toBeObservable('');
     m.expect(machine.state$.pipe(map(String)), '^ 29ms !').toBeObservable('0 19ms 2');
-  }),
+  })(),
 );
 
 it(
   'a node whose stateMachine is subscribed after the core ends at its first election',
   marbles((m) => {
-    const { adapter } = stateMachine({ reducer, initialState: 0 });
+    const { adapter, read$ } = stateMachine({ reducer, initialState: 0 });
     const { recovered, storage } = memoryStore<Batch, number>();
     const action$ = loop(raft({ id: 'a', initialVoters: ['a'], ...recovered }), {
       clock: timer(),
@@ -86,6 +91,8 @@ it(
       network: () => NEVER,
       stateMachine: pipe(adapter, subscribeOn(asyncScheduler, 1)),
     });
+    // The refusal of this read is the first action that the state machine gets.
+    m.cold('5ms x').subscribe(() => read$().subscribe({ error: () => undefined }));
     m.expect(action$.pipe(ignoreElements()), '^ 30ms !').toBeObservable('12ms #', {}, refusal);
   }),
 );
@@ -97,7 +104,8 @@ it('a stateMachine applies the actions of a test, which has no core', () => {
     { type: 'command', command: [2, 3] },
   ]);
   of(
-    { type: 'roleChanged', role: 'follower', currentTerm: 0, leaderId: null } as const,
+    { type: 'roleChanged', role: 'leader', currentTerm: 1, leaderId: 'a' } as const,
+    { type: 'roleChanged', role: 'follower', currentTerm: 2, leaderId: null } as const,
     { type: 'apply', entries } as const,
   )
     .pipe(machine.adapter)
