@@ -4,8 +4,8 @@ import {
   asyncScheduler,
   filter,
   ignoreElements,
-  map,
   merge,
+  mergeMap,
   NEVER,
   of,
   pipe,
@@ -76,7 +76,7 @@ it.each([
     const { machine, end$ } = routed(({ type }) => !dropped.includes(type));
     m.cold('20ms x').subscribe(() => void machine.dispatch(2));
     m.expect(end$, '^ 30ms !').toBeObservable('');
-    m.expect(machine.state$.pipe(map(String)), '^ 29ms !').toBeObservable('0 19ms 2');
+    m.expect(machine.state$, '^ 29ms !').toBeObservable('0 19ms 2', { 0: 0, 2: 2 });
   })(),
 );
 
@@ -92,7 +92,9 @@ it(
       stateMachine: pipe(adapter, subscribeOn(asyncScheduler, 1)),
     });
     // The refusal of this read is the first action that the state machine gets.
-    m.cold('5ms x').subscribe(() => read$().subscribe({ error: () => undefined }));
+    m.cold('5ms x')
+      .pipe(mergeMap(read$))
+      .subscribe({ error: () => undefined });
     m.expect(action$.pipe(ignoreElements()), '^ 30ms !').toBeObservable('12ms #', {}, refusal);
   }),
 );
