@@ -143,6 +143,11 @@ export class Node<C = unknown, S = unknown> {
     return this.state.votedFor;
   }
 
+  /** See `HardState`. Infinity: no entry is known to have succeeded on its leader. */
+  get triedAfter(): Term {
+    return this.state.tried.after ?? Infinity;
+  }
+
   /** The leader of the current term, or null while it is unknown. */
   get leaderId(): NodeId | null {
     return this.state.leaderId;

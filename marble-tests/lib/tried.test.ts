@@ -34,7 +34,7 @@ it.each<[string, number | undefined, number, number | undefined, number | undefi
   const write = node.take().find((action) => action.type === 'persist');
   expect(write?.entries?.length).toBe(1);
   expect(write?.hardState).toEqual({ currentTerm: term, votedFor: null, triedAfter: expected });
-  expect(node['state'].tried.after).toBe(expected);
+  expect(node.triedAfter).toBe(expected ?? Infinity);
 });
 
 it('a follower ends at another initial state, but not at an unknown one', () => {

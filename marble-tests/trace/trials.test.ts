@@ -46,7 +46,7 @@ describe.each([0, 1000])('with delayMs %i', (delayMs) => {
       received(call('b', 2, { prev: at(2, 2), triedAfter: 1, initialDigest }));
     const inputs = [trialsBegun(2 ** 32 - 1), heartbeat(2 ** 32 - 1), heartbeat(0)];
     const { text, last } = record(restarted([1, 2]), inputs);
-    expect(last?.node['state'].tried.after).toBe(1);
+    expect(last?.node.triedAfter).toBe(1);
     expect(last?.error).toContain('differs from that of its leader b');
     expect(traceOfRecordings([text]).join()).toContain('"triedAfter":1,"initialDigest":0');
   });

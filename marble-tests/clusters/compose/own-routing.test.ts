@@ -49,7 +49,7 @@ function routed(isPassed: (each: Action | Input) => boolean) {
   const core = raft({ id: 'a', initialVoters: ['a'], ...recovered });
   const node$ = merge(
     answer$.pipe(
-      filter(isPassed),
+      filter((input) => isPassed(input)),
       tap((input) => input$.next(input)),
     ),
     input$.pipe(
