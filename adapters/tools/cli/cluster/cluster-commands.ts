@@ -1,5 +1,7 @@
 /** The commands for operators: status, membership, snapshots. */
 import type { Command } from 'commander';
+import type { Observable, ObservableInput } from 'rxjs';
+import { asyncScheduler, defer, EMPTY, expand, firstValueFrom, last, takeUntil, timer } from 'rxjs';
 import { validateNodeId } from '../../../../lib/internal.js';
 import type { NodeAnswer, NodeRequest } from '../../../node/replica/internal.js';
 import { distantConnectMs, validateNodeAddress } from '../../../node/server/internal.js';
@@ -80,25 +82,29 @@ export function addClusterCommands(program: Command): void {
 async function ask(request: NodeRequest, flags: ClientFlags, waitReason?: string): Promise<void> {
   const answer = await withClusterOf(
     flags,
-    (cluster) => askUntilCaughtUp(() => cluster.ask(request), flags.timeout * 1000),
+    (cluster) => firstValueFrom(askUntilCaughtUp(() => cluster.ask(request), flags.timeout * 1000)),
     waitReason,
   );
   await report(adminOutcome(request, answer));
 }
 
-/** The leader waits only some seconds for a new node. Asks again if the timeout allows that. */
-export async function askUntilCaughtUp(
-  askOnce: () => Promise<NodeAnswer | Failure>,
+/**
+ * The leader waits only some seconds for a new node, so this asks again until the timeout. If that
+ * ends within a later try, the last refusal stands.
+ */
+export function askUntilCaughtUp(
+  askOnce: () => ObservableInput<NodeAnswer | Failure>,
   timeoutMs: number,
-  now: () => number = () => performance.now(),
-): Promise<NodeAnswer | Failure> {
-  const deadline = now() + timeoutMs;
-  for (;;) {
-    const begin = now();
-    const answer = await askOnce();
-    const isBehind = answer.type === 'changeRefused' && answer.reason === 'notCaughtUp';
-    if (!isBehind || deadline - now() < now() - begin) return answer;
-  }
+): Observable<NodeAnswer | Failure> {
+  return defer(() => {
+    const deadline = asyncScheduler.now() + timeoutMs;
+    const askAgain = (answer: NodeAnswer | Failure): Observable<NodeAnswer | Failure> => {
+      const isBehind = answer.type === 'changeRefused' && answer.reason === 'notCaughtUp';
+      const leftMs = deadline - asyncScheduler.now();
+      return isBehind && leftMs > 0 ? defer(askOnce).pipe(takeUntil(timer(leftMs))) : EMPTY;
+    };
+    return defer(askOnce).pipe(expand(askAgain), last());
+  });
 }
 
 export function adminOutcome(request: NodeRequest, answer: NodeAnswer | Failure): Outcome {
