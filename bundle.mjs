@@ -9,7 +9,7 @@ import { basename, dirname, join } from 'node:path';
 import ts from 'typescript';
 import { build } from 'vite';
 
-async function bundle(outDir, input, { ssr, platform, license = false }) {
+async function bundle(outDir, input, { ssr, platform }) {
   const output = {
     chunkFileNames: '[name]-[hash].js',
     comments: { jsdoc: false },
@@ -23,7 +23,7 @@ async function bundle(outDir, input, { ssr, platform, license = false }) {
       ssr: true,
       outDir,
       target: 'es2024',
-      license,
+      license: { fileName: 'LICENSES.md' },
       // Without `strict`, an import path also exports what other files need from it.
       rolldownOptions: { input, output, platform, preserveEntrySignatures: 'strict' },
     },
@@ -36,7 +36,7 @@ const { exports } = JSON.parse(readFileSync('package.json', 'utf8'));
 const targets = Object.values(exports).filter(({ types }) => types !== undefined);
 
 // One build has all import paths, and the commands that load a user's code. So each class and each
-// variable exists once in a process. It contains no other package.
+// variable exists once in a process.
 const input = { program: 'dist/adapters/tools/cli/program.js' };
 for (const { types, default: file } of targets) {
   // If `index.js` were the input itself, a file that imports one name from it would load all.
@@ -44,8 +44,12 @@ for (const { types, default: file } of targets) {
   input[name] = `dist/${name}.entry.js`;
   writeFileSync(input[name], `export * from '../${types.replace(/d\.ts$/, 'js')}';\n`);
 }
-// For the platform `node`, a chunk that browsers load would import `node:module`.
-await bundle('dist/bundles/library', input, { ssr: { external: true }, platform: 'neutral' });
+await bundle('dist/bundles/library', input, {
+  // This package has no CommonJS build, and Jest transforms only the files of rxraft.
+  ssr: { external: true, noExternal: ['@noble/ciphers'] },
+  // For the platform `node`, a chunk that browsers load would import `node:module`.
+  platform: 'neutral',
+});
 
 // These commands load no code of a user, so they may have their own copy of each package. They
 // then start in a third of the time.
@@ -56,7 +60,6 @@ await bundle(
     // Without the condition `node`, RxJS is ES modules, of which only the used ones stay.
     ssr: { noExternal: true, resolve: { conditions: ['es2015', 'module'] } },
     platform: 'node',
-    license: { fileName: 'LICENSES.md' },
   },
 );
 

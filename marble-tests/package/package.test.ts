@@ -12,6 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { buildSync } from 'esbuild';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { entryPoints } from '../entry-points.js';
 import { nodeOnly } from '../node-only.js';
@@ -100,6 +101,29 @@ describe('the package', () => {
     expect(run('knip', '--no-progress')).toBe('');
   });
 
+  it('imports only dependencies with a CommonJS build, which Jest loads without a transform', () => {
+    const { metafile } = buildSync({
+      absWorkingDir: root,
+      entryPoints: entryPoints.map(({ target }) => target.default),
+      outdir: 'unused',
+      logLevel: 'silent',
+      write: false,
+      bundle: true,
+      metafile: true,
+      format: 'esm',
+      packages: 'external',
+    });
+    const imports = Object.values(metafile.inputs).flatMap((each) => each.imports);
+    const names = Object.keys(manifest.dependencies);
+    const loaded = [...new Set(imports.map(({ path }) => path))].filter((path) =>
+      names.some((name) => `${path}/`.startsWith(`${name}/`)),
+    );
+    expect(loaded).toContain('msgpackr');
+    const program = loaded.map((path) => `require('${path}');`).join('');
+    const args = ['--no-require-module', '--input-type=commonjs', '--eval', program];
+    expect(spawnSync('node', args, { cwd: root, encoding: 'utf8' }).stderr).toBe('');
+  });
+
   it('takes at most 12 MB on a disk with blocks of 4 kB, in at most 1,100 files', () => {
     const blocks = pack.files.reduce((sum, { size }) => sum + Math.ceil(size / 4096), 0);
     expect(blocks * 4096).toBeLessThanOrEqual(12e6);
@@ -113,6 +137,7 @@ describe('the package', () => {
         'dist/adapters/cli/main.js',
         'dist/adapters/lab/page/index.html',
         'dist/bundles/client/LICENSES.md',
+        'dist/bundles/library/LICENSES.md',
       ]),
     );
     expect(paths.filter((path) => /marble-tests|coverage|\.test\./.test(path))).toEqual([]);
