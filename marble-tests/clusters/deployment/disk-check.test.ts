@@ -143,6 +143,18 @@ describe('a node with an empty disk', () => {
     },
   );
 
+  ofNewCluster('takes part if the others have begun the first election', async (a, b, c) => {
+    for (const each of [a, b, c]) cluster.start(each);
+    const hasTerm = ({ status }: Member): boolean => (status?.term ?? 0) > 0;
+    while (![a, b, c].some(hasTerm)) await cluster.wait(1);
+    // It has granted its pre-vote, but gets no request for its vote.
+    const last = [a, b, c].find((each) => !hasTerm(each)) ?? expect.fail();
+    kill(last);
+    await cluster.wait(barrierMs);
+    expect(await start(2 * atOnceMs, last)).toBe('complete');
+    await write();
+  });
+
   ofNewCluster('ends without an error if it is stopped while it waits', async (a) => {
     await start(atOnceMs, a);
     await cluster.run(async () => a.handle?.stop(), a.process);

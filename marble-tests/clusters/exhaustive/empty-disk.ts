@@ -14,7 +14,7 @@ import { Member } from './member.js';
 
 export type StartMessage = { readonly type: 'start'; readonly from: NodeId } & (
   | { readonly kind: 'question' | 'barrierCall' }
-  | { readonly kind: 'answer'; readonly term: number; readonly lastIndex: number }
+  | { readonly kind: 'answer'; readonly term: number; readonly last: LogPosition }
   | { readonly kind: 'barrier'; readonly position: LogPosition }
 );
 
@@ -55,11 +55,12 @@ export class MemberWithStartRules extends Member {
     const { from } = message;
     const { currentTerm: term } = node;
     if (message.kind === 'question') {
-      const lastIndex = answers === null ? node.log.lastPosition.index : 0;
-      this.send(from, { type: 'start', from: id, kind: 'answer', term, lastIndex });
+      const last = answers === null ? node.log.lastPosition : origin;
+      this.send(from, { type: 'start', from: id, kind: 'answer', term, last });
     } else if (message.kind === 'answer' && answers !== null) {
-      const { term: itsTerm, lastIndex } = message;
-      answers.set(from, { ...unknownPeer, id: from, term: itsTerm, lastIndex });
+      const { term: itsTerm, last } = message;
+      const log = { lastIndex: last.index, standing: { ...unknownStanding, voters: [], last } };
+      answers.set(from, { ...unknownPeer, id: from, term: itsTerm, ...log });
       if (itsTerm === 0) this.atTermZero.add(from);
     } else if (message.kind === 'barrier' && answers !== null) {
       this.takePart(message.position);
@@ -124,7 +125,7 @@ const emptyState: Omit<StartState, 'id' | 'config'> = {
   lastSilenceMs: 0,
 };
 
-/** For an empty disk, `decide` reads only the id, the term and the last index of a peer. */
+/** For an empty disk, `decide` reads only the id, the term and the last position of a peer. */
 const unknownPeer = {
   type: 'started',
   run: 0,
@@ -132,4 +133,11 @@ const unknownPeer = {
   address: '',
   knownAddress: null,
   isOutdated: false,
+} as const;
+
+const unknownStanding = {
+  history: null,
+  knownIncarnation: 0,
+  ledTerm: 0,
+  phase: 'running',
 } as const;

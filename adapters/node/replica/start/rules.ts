@@ -167,14 +167,20 @@ function checkLostDisk(state: StartState, { peers, atTermZero }: Answers): Step 
   if (isFounder) {
     const isUnused = (peer: Peer): boolean => peer.term === 0 || atTermZero.has(peer.id);
     if (missing.length === 0 && peers.every(isUnused)) return { type: 'takePart' };
-    // The nodes were stopped during their first election: some have voted, but no log has an entry.
+    // The first election was interrupted: some nodes have voted, but none has had a leader.
     const haveAllAnswered = awaited.every((id) => peers.some((peer) => peer.id === id));
-    if (haveAllAnswered && peers.every((peer) => peer.lastIndex === 0)) {
+    if (haveAllAnswered && peers.every(hasNoEntryOfLeader)) {
       return { type: 'markLost', position: { term: newestTerm(state, peers) + 1, index: 0 } };
     }
   }
   const isNew = term === 0 && peers.every((peer) => peer.term === 0);
   return askForBarrier('waitingForNodes', isNew ? missing : []);
+}
+
+/** The log of a founder begins with the initial configuration, in term 0. */
+function hasNoEntryOfLeader({ lastIndex, standing }: Peer): boolean {
+  const last = standing?.last;
+  return lastIndex === 0 || (last?.term === 0 && last.index === lastIndex);
 }
 
 /** Rule 3 for a copy. It prefers a barrier, because the original may still have a process. */
