@@ -137,7 +137,7 @@ export class VersionSwitch {
     const { node, versions } = this;
     if (version <= versions.logged) return of(null);
     try {
-      // If `migrate` throws for this state, the switch would end all nodes.
+      // The leader's trial also refuses a switch whose `migrate` throws, but keeps no reason.
       versions.migrated();
       versions.fault = null;
     } catch (error) {

@@ -19,12 +19,16 @@ export const changes: readonly Mutant[] = [
     scenario: 'a rolling upgrade',
   },
   {
-    name: 'a version is activated although its migrate throws',
+    name: 'the status does not say that migrate throws',
     failure: 'versions',
     file: 'adapters/node/reducer/version-switch.ts',
     before: 'versions.migrated();',
     after: '',
-    scenario: 'an upgrade of all nodes',
+    test: {
+      file: 'node/reducer/versions.test.ts',
+      title: 'does not come while migrate throws, and the status says why',
+    },
+    because: 'silent',
   },
   {
     name: 'the newest reducer applies old entries',

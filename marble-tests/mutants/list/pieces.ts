@@ -121,6 +121,7 @@ export const pieces: readonly Mutant[] = [
     file: 'adapters/node/replica/state/replicated-state.ts',
     before: 'this.sessions = sessions;',
     after: '',
-    scenario: 'sent: reset',
+    // The leader answers a repetition without logging it, so a leader must have loaded a snapshot.
+    scenario: 'an upgrade of all nodes',
   },
 ];
