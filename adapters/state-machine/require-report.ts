@@ -4,8 +4,9 @@ import { defer, tap } from 'rxjs';
 import type { StateMachineAction } from '../../lib/action.js';
 
 /**
- * Errors with a TypeError if the first `roleChanged` precedes that report. No core begins as a
- * leader, so a test that writes its own actions may begin with that role.
+ * Errors with a TypeError if a later report, a role or an accepted proposal precedes that report.
+ * A test that writes its own actions may begin with the role `leader`: `raft` reports its log
+ * before each role.
  */
 export function requireReport<C, S>(): MonoTypeOperatorFunction<StateMachineAction<C, S>> {
   return (action$) =>
@@ -15,12 +16,13 @@ export function requireReport<C, S>(): MonoTypeOperatorFunction<StateMachineActi
         tap((action) => {
           if (hasBegun) return;
           if (action.type === 'logReported') hasBegun = action.start !== undefined;
-          if (action.type !== 'roleChanged') return;
-          hasBegun = true;
-          if (action.role === 'leader') return;
+          else if (action.type === 'roleChanged') hasBegun = action.role === 'leader';
+          else if (action.type !== 'accepted') return;
+          if (hasBegun) return;
           throw new TypeError(
             'stateMachine needs the first logReported of raft to check your reducer: use loop, ' +
-              'or pass it that action. Subscribe to it before the core, without subscribeOn',
+              'or pass it that action. Subscribe to it before the core, without subscribeOn. ' +
+              'In a test that writes its own actions, begin with a roleChanged to leader',
           );
         }),
       );

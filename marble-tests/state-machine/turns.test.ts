@@ -18,6 +18,7 @@ function playing(options: Partial<StateMachineOptions<number, string, number>> =
   const inputs: StateMachineInput<Batch, number>[] = [];
   const running = machine.adapter(action$).subscribe((input) => inputs.push(input));
   onTestFinished(() => running.unsubscribe());
+  action$.next({ type: 'roleChanged', role: 'leader', currentTerm: 0, leaderId: 'a' });
   const proposed = () => inputs.flatMap((each) => (each.type === 'proposed' ? [each] : []));
   const batches = () => proposed().flatMap(({ commands }) => commands);
   const send = (count: number, text = 'x') => {

@@ -9,6 +9,7 @@ import {
   NEVER,
   of,
   pipe,
+  skipWhile,
   Subject,
   subscribeOn,
   tap,
@@ -30,7 +31,8 @@ const timer = () => clock({ electionTimeoutMs: 12, heartbeatMs: 4, random: () =>
 
 const refusal = new TypeError(
   'stateMachine needs the first logReported of raft to check your reducer: use loop, or pass it ' +
-    'that action. Subscribe to it before the core, without subscribeOn',
+    'that action. Subscribe to it before the core, without subscribeOn. In a test that writes ' +
+    'its own actions, begin with a roleChanged to leader',
 );
 
 /** Emits only the end of the node. */
@@ -68,6 +70,18 @@ it(
   }),
 );
 
+it(
+  'a node whose stateMachine gets no roleChanged either ends before it acknowledges a command',
+  marbles((m) => {
+    const { machine, end$ } = routed(({ type }) => !['logReported', 'roleChanged'].includes(type));
+    m.cold('20ms x')
+      .pipe(mergeMap(() => machine.dispatch$(2)))
+      .subscribe({ error: () => undefined });
+    m.expect(end$, '^ 30ms !').toBeObservable('20ms #', {}, refusal);
+    m.expect(machine.state$).toBeObservable('0 19ms |', { 0: 0 });
+  }),
+);
+
 it.each([
   ['all actions and inputs', []],
   ['only the inputs of 0.8', ['termApplied', 'trialsBegun']],
@@ -95,6 +109,24 @@ it(
     m.cold('5ms x')
       .pipe(mergeMap(read$))
       .subscribe({ error: () => undefined });
+    m.expect(action$.pipe(ignoreElements()), '^ 30ms !').toBeObservable('12ms #', {}, refusal);
+  }),
+);
+
+it(
+  'a stateMachine whose first role is leader ends if it has missed the start',
+  marbles((m) => {
+    const { adapter } = stateMachine({ reducer, initialState: 0 });
+    const { recovered, storage } = memoryStore<Batch, number>();
+    const action$ = loop(raft({ id: 'a', initialVoters: ['a'], ...recovered }), {
+      clock: timer(),
+      storage,
+      network: () => NEVER,
+      stateMachine: pipe(
+        skipWhile((each) => !('role' in each && each.role === 'leader')),
+        adapter,
+      ),
+    });
     m.expect(action$.pipe(ignoreElements()), '^ 30ms !').toBeObservable('12ms #', {}, refusal);
   }),
 );
