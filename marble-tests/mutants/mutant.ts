@@ -39,7 +39,6 @@ export const reasons = {
   honest: 'nodes and clients of the simulator send only valid data',
   slow: 'the cluster recovers, but more slowly',
   cost: 'the result is the same, at a higher cost',
-  silent: 'the result is the same, but the operator is not told its cause',
   room: 'the simulator of the core runs no rooms',
   scripted: 'each rule for lost data has a scripted test, so the simulator is not asked',
   rare: 'too rare for 1,000 seeds, or for 20 deployments',

@@ -137,7 +137,7 @@ export class VersionSwitch {
     const { node, versions } = this;
     if (version <= versions.logged) return of(null);
     try {
-      // The leader's trial also refuses a switch whose `migrate` throws, but keeps no reason.
+      // If `migrate` throws, the trial would refuse each try, and held commands would wait.
       versions.migrated();
       versions.fault = null;
     } catch (error) {

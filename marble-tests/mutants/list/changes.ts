@@ -19,16 +19,28 @@ export const changes: readonly Mutant[] = [
     scenario: 'a rolling upgrade',
   },
   {
-    name: 'the status does not say that migrate throws',
+    name: 'commands wait for a version whose migrate throws',
     failure: 'versions',
     file: 'adapters/node/reducer/version-switch.ts',
     before: 'versions.migrated();',
     after: '',
     test: {
-      file: 'node/reducer/versions.test.ts',
-      title: 'does not come while migrate throws, and the status says why',
+      file: 'node/reducer/version-diagrams.test.ts',
+      title: 'of the only member takes commands with the old version if migrate throws',
     },
-    because: 'silent',
+    because: 'rare',
+  },
+  {
+    name: 'a version is activated although its migrate throws',
+    failure: 'versions',
+    file: 'adapters/node/replica/state/trial.ts',
+    before: 'if (!isCommand || error instanceof Unlogged) {',
+    after: 'if (error instanceof Unlogged) {',
+    test: {
+      file: 'node/reducer/version-diagrams.test.ts',
+      title: 'keeps version 1 if migrate throws after a command that is under way',
+    },
+    because: 'rare',
   },
   {
     name: 'the newest reducer applies old entries',

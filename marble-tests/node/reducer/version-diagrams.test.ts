@@ -240,6 +240,24 @@ describe('an existing log', () => {
       expectObservable(answer$).toBe('500ms x 900ms y', { x: 'x1', y: 'x1y1' });
     }),
   );
+
+  // The leader logs the activation at 1740 ms, when the second command is not committed yet.
+  it.each([
+    ['keeps version 1 if migrate throws after a command that is under way', 'x', 1],
+    ['gets version 2 after a command that is under way', 'y', 2],
+  ])('%s', (_, letter, n) =>
+    story(({ cold, expectObservable }) => {
+      const migrate = (all: string): string => (all.includes('x') ? expect.fail('a bug') : all);
+      const { cluster, restart } = clusterOf({ ...v2, migrate }, { link: () => delay(10) });
+      restart('c', v1);
+      cold('1s c').subscribe((id) => restart(id, { ...v2, migrate }));
+      const answer$ = answers(cold(`700ms w 1034ms ${letter} 1264ms z`), () => cluster.node('a'));
+      const values = { w: 'w1', r: `w1${letter}1`, z: `w1${letter}1z${n}` };
+      expectObservable(answer$).toBe('740ms w 1014ms r 1264ms z', values);
+      const versions = n === 1 ? 'a' : 'a 1759ms b';
+      expectObservable(version$(cluster, 'a'), '^ 3s !').toBe(versions, { a: 1, b: 2 });
+    }, 'begins with version 1')(),
+  );
 });
 
 describe('a room', () => {
