@@ -30,9 +30,10 @@ const reducer = (sum: number, by: number) => ({ state: sum + by, result: sum + b
 const timer = () => clock({ electionTimeoutMs: 12, heartbeatMs: 4, random: () => 0 });
 
 const refusal = new TypeError(
-  'stateMachine needs the first logReported of raft to check your reducer: use loop, or pass it ' +
-    'that action. Subscribe to it before the core, without subscribeOn. In a test that writes ' +
-    'its own actions, begin with a roleChanged to leader',
+  'stateMachine needs the first logReported of raft, which has start, to check your reducer. Use ' +
+    'loop, or pass it all its actions and pass all its inputs back. Subscribe all adapters ' +
+    'before the core, without subscribeOn. In a test that writes its own actions, let the first ' +
+    'role be leader',
 );
 
 /** Emits only the end of the node. */
@@ -128,6 +129,25 @@ it(
       ),
     });
     m.expect(action$.pipe(ignoreElements()), '^ 30ms !').toBeObservable('12ms #', {}, refusal);
+  }),
+);
+
+it(
+  'a stateMachine that has begun as a leader ends at a report without the start',
+  marbles((m) => {
+    const { adapter } = stateMachine({ reducer, initialState: 0 });
+    const state = { role: 'leader', currentTerm: 1 } as const;
+    const action$ = m.cold('l-r', {
+      l: { type: 'roleChanged', ...state, leaderId: 'a' } as const,
+      r: {
+        type: 'logReported',
+        ...state,
+        lastIndex: 1,
+        lastCommandIndex: 0,
+        triedAfter: 0,
+      } as const,
+    });
+    m.expect(action$.pipe(adapter)).toBeObservable('--#', {}, refusal);
   }),
 );
 
