@@ -84,10 +84,16 @@ export async function inMigration(cluster: AppCluster, kind: Kind): Promise<void
   cluster.hold(lost <= 1, `${name} costs ${lost} leaders`);
 }
 
+/** Followers wait this long for a leader that repeats interrupted work: see `maxRunMs`. */
+const longPatienceMs = 12_000;
+
 /** In a rolling deploy, two leaders in a row are lost during a sound migration. */
-async function interruptMigration(cluster: AppCluster, how: 'freeze' | 'isolate'): Promise<void> {
+async function interruptMigration(
+  cluster: AppCluster,
+  how: 'freeze' | 'isolate',
+  name = `${how}Migration`,
+): Promise<void> {
   const { workload, system } = cluster;
-  const name = `${how}Migration`;
   await succeeds(cluster, (command, id) => command.resetFiles(id));
   workload.migrations = { ...workload.migrations, [name]: 45 };
   const first = cluster.any(await cluster.elected());
@@ -113,12 +119,21 @@ async function interruptMigration(cluster: AppCluster, how: 'freeze' | 'isolate'
   const migrated = files.filter((names) => names.join() === name).length;
   cluster.hold(migrated === fileCount, `${name} leaves ${JSON.stringify(files)}`);
   cluster.hold(workload.errors.length === errors, `${name} is reported as a failure`);
-  cluster.hold(system.now - begin < 20_000, `the deploy takes ${system.now - begin} virtual ms`);
+  // Each loss may hit repeated work of the clients. The migration must cause no such wait.
+  const limitMs = longPatienceMs * (cluster.hasClients ? 3 : 1);
+  cluster.hold(system.now - begin < limitMs, `the deploy takes ${system.now - begin} virtual ms`);
+}
+
+async function interruptQuietMigration(cluster: AppCluster): Promise<void> {
+  await cluster.pause();
+  await cluster.until('all mails are sent', () => cluster.workload.hasSentMails);
+  await interruptMigration(cluster, 'freeze', 'quietMigration');
 }
 
 export const migrationFaults = {
   'two frozen leaders': (cluster: AppCluster) => interruptMigration(cluster, 'freeze'),
   'two cut-off leaders': (cluster: AppCluster) => interruptMigration(cluster, 'isolate'),
+  'two frozen leaders without clients': interruptQuietMigration,
 };
 
 export const codeFaults = Object.fromEntries(

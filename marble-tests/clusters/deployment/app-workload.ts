@@ -281,6 +281,10 @@ export class AppWorkload implements Workload {
     else this.early.push(check);
   }
 
+  get hasSentMails(): boolean {
+    return [...this.model.mails].every((ticket) => this.mails.get(ticket)?.isSent);
+  }
+
   private readonly sendMail = async (ticket: string, key: string): Promise<void> => {
     const { random, system } = this.cluster;
     const mail = this.mails.get(ticket) ?? { key, isSent: false };
@@ -294,7 +298,7 @@ export class AppWorkload implements Workload {
   };
 
   private userOf(caller: Caller, user: string, isPage: boolean): User {
-    const { model, hold, mails } = this;
+    const { model, hold } = this;
     const { random } = this.cluster;
     const view: Record<string, unknown> = {};
     let shown = model.newest.place;
@@ -321,7 +325,7 @@ export class AppWorkload implements Workload {
       isSettled: () =>
         Promise.resolve(
           model.newest.seats.length === 0 &&
-            [...model.mails].every((ticket) => mails.get(ticket)?.isSent) &&
+            this.hasSentMails &&
             isDeepStrictEqual(view, viewOf(model.newest, user)),
         ),
     };
