@@ -115,7 +115,7 @@ it(
 );
 
 it(
-  'a stateMachine whose first role is leader ends if it has missed the start',
+  'a stateMachine whose first action is a later logReported ends',
   marbles((m) => {
     const { adapter } = stateMachine({ reducer, initialState: 0 });
     const { recovered, storage } = memoryStore<Batch, number>();
