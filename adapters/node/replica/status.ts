@@ -264,7 +264,7 @@ export class StatusTracker {
     if (input.type !== 'received') return;
     const { message } = input;
     this.sender$.next(message.from);
-    if (message.type === 'appendEntriesCall' && message.term >= this.status$.value.term) {
+    if (message.type === 'appendEntriesCall' && message.term >= this.current.term) {
       this.leaderCommitIndex = message.commitIndex;
       if (this.current.isRemoved && this.isCalledAfter(this.removalIndex)) {
         this.set({ isRemoved: false });
@@ -278,14 +278,14 @@ export class StatusTracker {
 
   /** `fault`: why a snapshot failed; null: it succeeded. */
   onSnapshot(fault: string | null): void {
-    if (fault !== this.status$.value.snapshotFault) this.set({ snapshotFault: fault });
+    if (fault !== this.current.snapshotFault) this.set({ snapshotFault: fault });
   }
 
   /** The node stops: it neither leads nor follows. */
   retire(): void {
     this.isRetired = true;
     this.leader$.next(null);
-    this.status$.next({ ...this.status$.value, ...stopped });
+    this.status$.next({ ...this.current, ...stopped });
   }
 
   /** `error`: what ended the node, or null. */
@@ -300,7 +300,7 @@ export class StatusTracker {
   }
 
   private get commitIndex(): LogIndex {
-    return this.status$.value.commitIndex;
+    return this.current.commitIndex;
   }
 
   /** The core is ahead of its actions, so it may have stepped down since `roleChanged`. */

@@ -248,9 +248,10 @@ describe('an existing log', () => {
   ])('%s', (_, letter, n) =>
     story(({ cold, expectObservable }) => {
       const migrate = (all: string): string => (all.includes('x') ? expect.fail('a bug') : all);
-      const { cluster, restart } = clusterOf({ ...v2, migrate }, { link: () => delay(10) });
+      const next = { ...v2, migrate };
+      const { cluster, restart } = clusterOf(next, { link: () => delay(10) });
       restart('c', v1);
-      cold('1s c').subscribe((id) => restart(id, { ...v2, migrate }));
+      cold('1s c').subscribe((id) => restart(id, next));
       const answer$ = answers(cold(`700ms w 1034ms ${letter} 1264ms z`), () => cluster.node('a'));
       const values = { w: 'w1', r: `w1${letter}1`, z: `w1${letter}1z${n}` };
       expectObservable(answer$).toBe('740ms w 1014ms r 1264ms z', values);

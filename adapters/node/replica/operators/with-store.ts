@@ -1,4 +1,5 @@
-import { defer, ignoreElements, lastValueFrom } from 'rxjs';
+import { catchError, defer, finalize, ignoreElements, lastValueFrom } from 'rxjs';
+import { isInDiagram } from '../../../clock/internal.js';
 import { isPromise } from '../../../codec/internal.js';
 import type { Extensions } from '../extensions.js';
 import type { Checkpoint } from '../file/checkpoint.js';
@@ -17,6 +18,11 @@ export async function withStore<S>(
   build: (devices: Devices<S>, checkpoint: Checkpoint | null) => RunningNode,
 ): Promise<void> {
   const { replay, file } = options.machine;
+  const end = (): void => {
+    tracker.phase$.next('ended');
+    recent?.end();
+    tracker.end(tracker.fault);
+  };
   const fail = (error: unknown): never => {
     tracker.fault ??= error instanceof Error ? error : new Error(String(error));
     throw error;
@@ -33,8 +39,13 @@ export async function withStore<S>(
       const checkpoint =
         file && largeData ? await largeData.openStateFile(file, store, options) : null;
       replay.open(store.marks, scheduler);
-      const end$ = defer(() => (node = build(devices, checkpoint)).run$).pipe(ignoreElements());
-      await lastValueFrom(end$, { defaultValue: null }).catch(fail);
+      const end$ = defer(() => (node = build(devices, checkpoint)).run$).pipe(
+        ignoreElements(),
+        catchError(fail),
+        // No promise settles in a diagram, so the steps below would follow its last frame.
+        finalize(() => tracker.fault && isInDiagram() && end()),
+      );
+      await lastValueFrom(end$, { defaultValue: null });
     } finally {
       tracker.phase$.next('ended');
       if (options.archiver) await options.archiver.close();
@@ -45,8 +56,6 @@ export async function withStore<S>(
   } catch (error) {
     fail(error);
   } finally {
-    tracker.phase$.next('ended');
-    recent?.end();
-    tracker.end(tracker.fault);
+    end();
   }
 }
