@@ -2,7 +2,7 @@
 import type { Observable, SchedulerLike } from 'rxjs';
 import { distinctUntilChanged, map } from 'rxjs';
 import type { NodeId, Role } from '../../../lib/index.js';
-import { promiseOf, withoutContext } from '../../clock/internal.js';
+import { isInDiagram, promiseOf, withoutContext } from '../../clock/internal.js';
 import { errorMessage, NotApplied } from '../../errors.js';
 import { validateVoters } from './protocol.js';
 import type { StartedNode } from './replica-node.js';
@@ -50,20 +50,23 @@ export interface NodeHandle {
 }
 
 export function handleOf({ node, ended }: StartedNode): NodeHandle {
-  const { status$, loaded$ } = node.tracker;
-  const { id, machine } = node.options;
+  const { tracker, scheduler, options } = node;
+  const { status$, loaded$ } = tracker;
+  const { id, machine } = options;
   // The program may neither await `started` nor subscribe to a stream.
   ended.catch((error: unknown) => machine.warn(`${id} has ended: ${errorMessage(error)}`));
   const started = promiseOf<undefined>(
     (receiver) =>
       loaded$.subscribe((isLoaded) => {
         if (isLoaded) return receiver.resolve(undefined);
+        // No promise settles in a diagram.
+        if (tracker.fault && isInDiagram()) return receiver.reject(tracker.fault);
         ended.then(
           () => receiver.reject(new NotApplied('the node was stopped during its start')),
           (error: unknown) => receiver.reject(error),
         );
       }),
-    node.scheduler,
+    scheduler,
   );
   started.catch(() => undefined);
   const publicStatus$ = status$.asObservable();
@@ -72,7 +75,7 @@ export function handleOf({ node, ended }: StartedNode): NodeHandle {
     id,
     started,
     // The program's own timers keep the context of their caller.
-    scheduler: withoutContext(node.scheduler),
+    scheduler: withoutContext(scheduler),
     role$: part(status$, ({ role }) => role),
     leader$: part(status$, ({ leaderId }) => leaderId),
     isLeader$: part(status$, ({ role, priority }) => role === 'leader' && priority !== 0),

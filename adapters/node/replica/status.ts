@@ -198,7 +198,7 @@ export class StatusTracker {
         const isAdded = index > this.removalIndex && isMember(config, this.id);
         const isRemoved = this.current.isRemoved && !isAdded;
         this.set({ config, isRemoved });
-        return this.onConfig({ config, index, isCommitted: index <= this.commitIndex });
+        return this.onConfig({ config, index, isCommitted: index <= this.current.commitIndex });
       }
       case 'committed':
         return this.onCommitted(action.commitIndex);
@@ -237,7 +237,7 @@ export class StatusTracker {
   }
 
   onApplied(appliedIndex: LogIndex, version = 1): void {
-    this.setProgress(Math.max(appliedIndex, this.commitIndex), appliedIndex, version);
+    this.setProgress(Math.max(appliedIndex, this.current.commitIndex), appliedIndex, version);
     this.applied$.next(appliedIndex);
   }
 
@@ -297,10 +297,6 @@ export class StatusTracker {
     this.loaded$.complete();
     if (error === null) this.status$.complete();
     else this.status$.error(error);
-  }
-
-  private get commitIndex(): LogIndex {
-    return this.current.commitIndex;
   }
 
   /** The core is ahead of its actions, so it may have stepped down since `roleChanged`. */

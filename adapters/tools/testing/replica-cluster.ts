@@ -25,8 +25,8 @@ export interface ReplicaClusterOptions<State, Command, Result>
  *
  * Some work of a node needs promises, and so does not happen in a diagram: snapshots, the
  * comparison of the nodes' states, the expiry of request ids, and changes of the members. (The
- * members of a room do change in a diagram, and a node with an empty disk rejoins.) An error that
- * ends a running node, such as `ReducerVersionError`, also arrives only outside of a diagram.
+ * members of a room do change in a diagram, and a node with an empty disk rejoins.) A node that
+ * fails gives the error to its streams, such as `status$`. Its warning follows after the diagram.
  *
  * Outside of a diagram, `await` works, and you call `stop()` of the cluster at the end. The cluster
  * follows fake timers if you turn them on before it starts.

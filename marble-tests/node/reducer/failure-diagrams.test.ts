@@ -1,6 +1,16 @@
 /** A node that fails in a diagram says so in that frame, although no promise settles there. */
 import type { Observable } from 'rxjs';
-import { catchError, ignoreElements, map, mergeMap, of, Subject, switchMap } from 'rxjs';
+import {
+  catchError,
+  delay,
+  ignoreElements,
+  map,
+  mergeMap,
+  of,
+  Subject,
+  switchMap,
+  timer,
+} from 'rxjs';
 import type { Context } from 'rxjs-marbles';
 import { describe, it } from 'vitest';
 import { subjectChannel } from '../../../adapters/network/channel/channel-network.js';
@@ -67,6 +77,18 @@ it(
     );
     m.expect(sum$, '^ 3s !').toBeObservable('1075ms s', { s: 5 });
   }),
+);
+
+it.each([
+  ['rejects if the node fails at its start', broken, '2s (e|)'],
+  ['resolves if the node can start', counter.reducer, '2s |'],
+])('started %s', (_, reducer, expected) =>
+  marbles((m) => {
+    const { cluster, node$ } = clusterWith(m, counter.reducer);
+    node$.pipe(delay(1500)).subscribe((node) => void node.stop());
+    const started$ = timer(2000).pipe(switchMap(() => cluster.start('c', { reducer }).started));
+    m.expect(failureOf(started$)).toBeObservable(expected, { e: 'ReplayDiffers' });
+  })(),
 );
 
 it(
